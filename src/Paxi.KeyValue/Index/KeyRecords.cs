@@ -8,7 +8,7 @@ namespace Paxi.KeyValue.Index;
 /// <summary>
 /// Stores each key with its versions in one block of <see cref="Slabs"/>: a <see cref="Head"/>, the key, free space,
 /// and the versions at the end. New versions go into the free space, so that the others need not be moved for each
-/// write. The few keys whose versions are too large for a block keep them in a separate <see cref="KeyVersions"/>.
+/// write. Versions that are too large for a block, or shared with the history, are in a <see cref="KeyVersions"/>.
 /// </summary>
 internal sealed class KeyRecords
 {
@@ -61,7 +61,7 @@ internal sealed class KeyRecords
     /// <param name="record">The key's record. It is replaced if the key needs another block.</param>
     /// <param name="value">The version.</param>
     /// <param name="versionLimit">The maximum number of versions to keep.</param>
-    /// <param name="array">If not null, it holds exactly the value, never changes, and may be kept.</param>
+    /// <param name="array">If not null, it holds exactly the value, never changes, and is kept as it is.</param>
     /// <returns>By how many bytes the versions have grown.</returns>
     public int Add(ref uint record, ReadOnlySpan<byte> value, int versionLimit, byte[]? array = null)
     {
@@ -78,7 +78,7 @@ internal sealed class KeyRecords
         var kept = bytes.Slice(
             head.Start, PackedVersions.LengthOf(bytes.Slice(head.Start, before), versionLimit - 1, ref each));
         var size = added + kept.Length;
-        if (size > PackedVersions.MaxBytes)
+        if (size > PackedVersions.MaxBytes || array is not null)
         {
             var ring = new KeyVersions(kept);
             Add(ring, array ?? value.ToArray(), versionLimit);

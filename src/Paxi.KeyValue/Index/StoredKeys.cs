@@ -92,10 +92,10 @@ internal sealed class StoredKeys
     }
 
     /// <summary>Adds an absent key with one version, and returns its number.</summary>
-    /// <param name="array">If not null, it holds exactly the value, never changes, and may be kept.</param>
+    /// <param name="array">If not null, it holds exactly the value, never changes, and is kept as it is.</param>
     public int Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, byte[]? array = null)
     {
-        if (value.Length > PackedVersions.MaxBytes - BufferWriting.MaxVarUIntBytes)
+        if (value.Length > PackedVersions.MaxBytes - BufferWriting.MaxVarUIntBytes || array is not null)
         {
             return Add(key, new Versions(new KeyVersions(array ?? value.ToArray())));
         }
@@ -109,7 +109,7 @@ internal sealed class StoredKeys
     }
 
     /// <summary>Adds a version to the key with that number.</summary>
-    /// <param name="array">If not null, it holds exactly the value, never changes, and may be kept.</param>
+    /// <param name="array">If not null, it holds exactly the value, never changes, and is kept as it is.</param>
     public void Add(int number, ReadOnlySpan<byte> value, int versionLimit, byte[]? array = null)
     {
         _captured?.Save(number);

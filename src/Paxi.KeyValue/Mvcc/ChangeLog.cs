@@ -18,6 +18,12 @@ internal sealed class ChangeLog
     /// <summary>The bytes that a change takes in the index, which count towards its size.</summary>
     public const int Overhead = 40;
 
+    /// <summary>
+    /// A longer value gets its own array. Shorter ones are copied, because millions of small objects would lengthen
+    /// the pauses of the garbage collector.
+    /// </summary>
+    public const int MaxCopiedBytes = 1 << 10;
+
     private const int PageBits = 9;
     private const int PageMask = (1 << PageBits) - 1;
     private const int FirstChunkBytes = 4 << 10;
@@ -26,10 +32,13 @@ internal sealed class ChangeLog
     private readonly List<Place[]> _pages = [];
     private readonly List<Chunk> _chunks = [];
 
-    /// <summary>The large values by change number. Changes without one have no entry.</summary>
-    private readonly Dictionary<long, LargeValues> _large = [];
+    /// <summary>The large values of each page's changes; null for a page without any.</summary>
+    private readonly List<LargeValues[]?> _large = [];
     private long _firstPage;
     private long _position;
+
+    /// <summary>The <see cref="End"/> when <see cref="IsCaptured"/> was set; 0 while it is not set.</summary>
+    private long _capturedEnd;
 
     /// <summary>The number of the first chunk in the list; it may wrap.</summary>
     private int _firstChunk;
@@ -50,8 +59,19 @@ internal sealed class ChangeLog
     /// <summary>The size of the changes that are not compacted. It depends only on the state.</summary>
     public long Bytes => BytesFrom(First);
 
-    /// <summary>While this is set, the memory that <see cref="Read"/> returned is not reused.</summary>
-    public bool IsCaptured { get; set; }
+    /// <summary>While this is set, what <see cref="Read"/> refers to is neither reused nor cleared.</summary>
+    public bool IsCaptured
+    {
+        get => _capturedEnd > 0;
+        set
+        {
+            _capturedEnd = value ? End : 0;
+            if (!value)
+            {
+                ReleaseLarge(Math.Max(1, _firstPage << PageBits), FirstRetained);
+            }
+        }
+    }
 
     public Change this[long number]
     {
@@ -59,7 +79,8 @@ internal sealed class ChangeLog
         {
             ref var place = ref At(number);
             var (bytes, offset) = (_chunks[place.Chunk - _firstChunk].Bytes, place.Offset);
-            if (!_large.TryGetValue(number, out var large))
+            var large = LargeOf(number);
+            if (large.Length == 0)
             {
                 return new Change(PackedVersions.Next(bytes, ref offset));
             }
@@ -70,7 +91,7 @@ internal sealed class ChangeLog
     }
 
     /// <summary>Whether a change holds this value by reference.</summary>
-    public static bool IsLarge(ReadOnlySpan<byte> value) => value.Length > PackedVersions.MaxBytes;
+    public static bool IsLarge(ReadOnlySpan<byte> value) => value.Length > MaxCopiedBytes;
 
     public long BytesFrom(long number) =>
         number == End ? 0 : _position - At(number).Position + ((End - number) * Overhead);
@@ -103,11 +124,6 @@ internal sealed class ChangeLog
         var size = BufferWriting.SizeOfBytes(length);
         var large = new LargeValues(ArrayOf(after, 0), ArrayOf(before, earlier));
         var stored = size - large.Length;
-        if (stored < size)
-        {
-            _large.Add(End, large);
-        }
-
         var chunk = ChunkFor(stored);
         var to = chunk.Bytes.AsSpan(chunk.Used, stored);
         to = to[BufferWriting.PutVarUInt(to, (ulong)length)..];
@@ -115,10 +131,16 @@ internal sealed class ChangeLog
         to = to[PackedVersions.Put(to, key)..];
         to = to[after.Put(to, omitsValue: large.After is not null)..];
         before.Put(to, omitsValue: large.Before is not null);
-        if ((End >> PageBits) - _firstPage == _pages.Count)
+        if (PageOf(End) == _pages.Count)
         {
             _pages.Add(_sparePage ?? new Place[1 << PageBits]);
+            _large.Add(null);
             _sparePage = null;
+        }
+
+        if (large.Length > 0)
+        {
+            (_large[PageOf(End)] ??= new LargeValues[1 << PageBits])[End & PageMask] = large;
         }
 
         var growth = (before.IsAbsent ? 1 : 0) - (after.IsAbsent ? 1 : 0);
@@ -147,7 +169,7 @@ internal sealed class ChangeLog
     /// <summary>Releases the memory of the compacted changes before the given one.</summary>
     public void Drop(long number)
     {
-        ReleaseLarge(FirstRetained, number);
+        ReleaseLarge(Math.Max(FirstRetained, _capturedEnd), number);
         FirstRetained = number;
         var chunks = number == End ? _chunks.Count - 1 : At(number).Chunk - _firstChunk;
         if (chunks > 0)
@@ -157,48 +179,72 @@ internal sealed class ChangeLog
             _firstChunk += chunks;
         }
 
-        var pages = (int)((number >> PageBits) - _firstPage);
+        var pages = PageOf(number);
         if (pages > 0)
         {
-            _sparePage = _pages[0];
+            _sparePage = IsCaptured ? _sparePage : _pages[0];
             _pages.RemoveRange(0, pages);
+            _large.RemoveRange(0, pages);
             _firstPage += pages;
         }
     }
 
-    /// <summary>The uncompacted changes with length prefixes, as consecutive slices of memory.</summary>
-    public List<ReadOnlyMemory<byte>> Read()
+    /// <summary>
+    /// The changes that are uncompacted now, with length prefixes, as consecutive slices of memory. The log may change
+    /// during the enumeration only while <see cref="IsCaptured"/> is set.
+    /// </summary>
+    public IEnumerable<ReadOnlyMemory<byte>> Read()
     {
-        var pieces = new List<ReadOnlyMemory<byte>>();
+        var view = new ChangeLog { First = First, End = End, _firstPage = _firstPage, _firstChunk = _firstChunk };
+        view._pages.AddRange(_pages);
+        view._large.AddRange(_large);
+        view._chunks.AddRange(_chunks.Select(static chunk => new Chunk(chunk.Bytes) { Used = chunk.Used }));
+        return view.Pieces();
+    }
+
+    private IEnumerable<ReadOnlyMemory<byte>> Pieces()
+    {
         var (index, offset) = First == End ? (_chunks.Count, 0) : (At(First).Chunk - _firstChunk, At(First).Offset);
-        foreach (var number in _large.Keys.Where(number => number >= First).Order())
+        foreach (var (chunk, at, value) in OmittedValues())
         {
-            var (place, large) = (At(number), _large[number]);
+            for (; index < chunk; index++, offset = 0)
+            {
+                yield return _chunks[index].Bytes.AsMemory(offset.._chunks[index].Used);
+            }
+
+            yield return _chunks[index].Bytes.AsMemory(offset..at);
+            yield return value;
+            offset = at;
+        }
+
+        for (; index < _chunks.Count; index++, offset = 0)
+        {
+            yield return _chunks[index].Bytes.AsMemory(offset.._chunks[index].Used);
+        }
+    }
+
+    /// <summary>The large values in order, each with the index of its chunk and its offset there.</summary>
+    private IEnumerable<(int Chunk, int Offset, byte[] Value)> OmittedValues()
+    {
+        for (var number = First; number < End; number++)
+        {
+            if (_large[PageOf(number)] is not { } page)
+            {
+                number |= PageMask;
+                continue;
+            }
+
+            var (place, large) = (At(number), page[number & PageMask]);
             var change = this[number];
             var end = place.Offset + BufferWriting.SizeOfBytes(change.Size(withBefore: true)) - large.Length;
-            AddChunks(place.Chunk - _firstChunk);
-            Insert(large.After, end - change.Bytes.Length + change.BeforeOffset);
-            Insert(large.Before, end);
-        }
-
-        AddChunks(_chunks.Count);
-        return pieces;
-
-        void AddChunks(int end)
-        {
-            for (; index < end; index++, offset = 0)
+            if (large.After is { } after)
             {
-                pieces.Add(_chunks[index].Bytes.AsMemory(offset.._chunks[index].Used));
+                yield return (place.Chunk - _firstChunk, end - change.Bytes.Length + change.BeforeOffset, after);
             }
-        }
 
-        void Insert(byte[]? value, int at)
-        {
-            if (value is not null)
+            if (large.Before is { } before)
             {
-                pieces.Add(_chunks[index].Bytes.AsMemory(offset..at));
-                pieces.Add(value);
-                offset = at;
+                yield return (place.Chunk - _firstChunk, end, before);
             }
         }
     }
@@ -218,19 +264,23 @@ internal sealed class ChangeLog
             return array;
         }
 
-        var written = _large.GetValueOrDefault(writer).After;
+        var written = writer >= FirstRetained && writer < End ? LargeOf(writer).After : null;
         return written is not null && state.Value.SequenceEqual(written) ? written : state.Value.ToArray();
     }
 
+    private LargeValues LargeOf(long number) => _large[PageOf(number)]?[number & PageMask] ?? default;
+
     private void ReleaseLarge(long first, long end)
     {
-        for (var number = first; number < end && _large.Count > 0; number++)
+        for (var number = first; number < end; number++)
         {
-            _large.Remove(number);
+            _large[PageOf(number)]?[number & PageMask] = default;
         }
     }
 
-    private ref Place At(long number) => ref _pages[(int)((number >> PageBits) - _firstPage)][number & PageMask];
+    private int PageOf(long number) => (int)((number >> PageBits) - _firstPage);
+
+    private ref Place At(long number) => ref _pages[PageOf(number)][number & PageMask];
 
     private Chunk ChunkFor(int size)
     {

@@ -27,7 +27,7 @@ internal sealed class MvccSnapshot : ISnapshotParts
     private readonly ArrayBufferWriter<byte> _head = new();
     private readonly CapturedKeys _keys;
     private readonly CapturedKeys _leases;
-    private readonly Queue<ReadOnlyMemory<byte>> _changes;
+    private IEnumerator<ReadOnlyMemory<byte>>? _changes;
     private ChangeLog? _log;
     private ReadOnlyMemory<byte> _piece;
     private bool _hasLeases = true;
@@ -41,7 +41,7 @@ internal sealed class MvccSnapshot : ISnapshotParts
         WriteHead(store, _head);
         _log = store.History.Changes;
         _log.IsCaptured = true;
-        _changes = new Queue<ReadOnlyMemory<byte>>(_log.Read());
+        _changes = _log.Read().GetEnumerator();
     }
 
     public static ReadOnlySpan<byte> Mark => [1, 0];
@@ -76,23 +76,34 @@ internal sealed class MvccSnapshot : ISnapshotParts
             _hasKeys = _keys.Write(counted, (int)(bytes - counted.Count));
         }
 
-        while (!_hasKeys && counted.Count < bytes && (!_piece.IsEmpty || _changes.TryDequeue(out _piece)))
+        while (!_hasKeys && counted.Count < bytes && HasPiece())
         {
             var length = (int)Math.Min(_piece.Length, bytes - counted.Count);
             counted.Write(_piece.Span[..length]);
             _piece = _piece[length..];
         }
 
-        return _hasKeys || !_piece.IsEmpty || _changes.Count > 0;
+        return _hasKeys || HasPiece();
     }
 
     public void Dispose()
     {
         _keys.Dispose();
         _leases.Dispose();
-        _changes.Clear();
+        _changes?.Dispose();
         _log?.IsCaptured = false;
-        (_log, _piece) = (null, default);
+        (_log, _changes, _piece) = (null, null, default);
+    }
+
+    /// <summary>Advances to the next piece that is not empty, unless the current one has bytes left.</summary>
+    private bool HasPiece()
+    {
+        while (_piece.IsEmpty && _changes?.MoveNext() == true)
+        {
+            _piece = _changes.Current;
+        }
+
+        return !_piece.IsEmpty;
     }
 
     private static void WriteHead(MvccStore store, IBufferWriter<byte> writer)

@@ -16,7 +16,7 @@ public sealed class LargeHistoryTests
     private const int Writes = 40;
 
     private static readonly int[] Lengths =
-        [0, 5, 7000, PackedVersions.MaxBytes, PackedVersions.MaxBytes + 1, 20_000];
+        [0, 5, ChangeLog.MaxCopiedBytes, ChangeLog.MaxCopiedBytes + 1, 7000, PackedVersions.MaxBytes + 1, 20_000];
 
     [Theory]
     [InlineData(1)]
@@ -89,6 +89,50 @@ public sealed class LargeHistoryTests
     }
 
     [Fact]
+    public void A_captured_log_is_read_as_it_was_although_its_changes_are_dropped()
+    {
+        var (random, log) = (new Random(1), new ChangeLog());
+        Append(1500);
+        log.Forget(100);
+        var expected = Concatenate(log.Read());
+
+        log.IsCaptured = true;
+        var captured = log.Read();
+        log.Forget(1400);
+        log.Drop(1400);
+        Append(1500);
+
+        Assert.True(expected.SequenceEqual(Concatenate(captured)));
+
+        void Append(int changes)
+        {
+            for (; changes > 0; changes--)
+            {
+                // The second page has no large value.
+                var value = log.End is > 500 and < 1100 ? [1] : Value(random);
+                log.Append(log.End + 1, "k"u8, new KeyState(KeyMetadata.First, value), default, 0);
+            }
+        }
+    }
+
+    [Fact]
+    public void The_history_and_the_versions_share_values_of_a_few_kilobytes()
+    {
+        const int Keys = 500, Length = 2048;
+        var (store, result) = (Begun(), new WireWriter());
+        var bodies = Enumerable.Range(0, 2 * Keys).Select(n => Body(new Put($"k{n % Keys}", new byte[Length])))
+            .ToList();
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        foreach (var body in bodies)
+        {
+            result.Clear();
+            store.Execute(body, result);
+        }
+
+        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / bodies.Count, Length, Length * 3 / 2);
+    }
+
+    [Fact]
     public void A_write_copies_a_large_value_once()
     {
         var (store, body) = (Begun(), Body(new Put("k", new byte[ValueBytes])));
@@ -102,13 +146,26 @@ public sealed class LargeHistoryTests
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / Writes, ValueBytes, ValueBytes * 3 / 2);
     }
 
-    [Fact]
-    public void Dropped_changes_release_their_values()
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void Dropped_changes_release_their_values(bool isWrittenDuringSnapshot, bool isInSnapshot)
     {
-        var log = new ChangeLog();
+        var log = new ChangeLog { IsCaptured = isWrittenDuringSnapshot };
         var value = Append(log);
+        if (isInSnapshot)
+        {
+            log.IsCaptured = true;
+        }
+
         log.Forget(log.End);
         log.Drop(log.End);
+        if (isInSnapshot)
+        {
+            log.IsCaptured = false;
+        }
+
         GC.Collect();
         Assert.False(value.IsAlive);
         GC.KeepAlive(log);
@@ -124,7 +181,7 @@ public sealed class LargeHistoryTests
 
     private static void AssertHolds(ChangeLog log, List<(byte[] Whole, byte[] WithoutBefore)> expected)
     {
-        var (all, read) = (new WireWriter(), new WireWriter());
+        var all = new WireWriter();
         for (var number = (int)log.First; number < log.End; number++)
         {
             all.Bytes(expected[number].Whole);
@@ -132,9 +189,19 @@ public sealed class LargeHistoryTests
             AssertWrites(expected[number].WithoutBefore, log[number], withBefore: false);
         }
 
-        log.Read().ForEach(piece => read.Raw(piece.Span));
-        Assert.True(all.WrittenSpan.SequenceEqual(read.WrittenSpan));
+        Assert.True(all.WrittenSpan.SequenceEqual(Concatenate(log.Read())));
         Assert.Equal(all.Length + ((log.End - log.First) * ChangeLog.Overhead), log.Bytes);
+    }
+
+    private static byte[] Concatenate(IEnumerable<ReadOnlyMemory<byte>> pieces)
+    {
+        var all = new WireWriter();
+        foreach (var piece in pieces)
+        {
+            all.Raw(piece.Span);
+        }
+
+        return all.ToArray();
     }
 
     private static void AssertWrites(byte[] expected, Change change, bool withBefore)
