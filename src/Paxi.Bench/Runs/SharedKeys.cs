@@ -1,4 +1,5 @@
 using Paxi.Actors;
+using Paxi.Actors.Replicas;
 using Paxi.Bench.Loads;
 using Paxi.Bench.Workloads;
 
@@ -20,10 +21,16 @@ internal sealed record SharedKeys(string Prefix)
     {
         // Generators that read one file have the same seed.
         var place = replica is { } id ? ((long)id.Zone << 47) | ((long)id.Node << 31) : 0;
+        var seed = load.Seed is { } given ? given ^ place : generator;
         return load with
         {
-            Seed = load.Seed is { } seed ? seed ^ place : generator,
-            Workload = load.Workload with { Generator = generator, IsHotKeyZero = replica is not null },
+            Seed = seed,
+            Workload = load.Workload with
+            {
+                Generator = generator,
+                CycleOffset = new SeededRandom((ulong)seed).Next(),
+                IsHotKeyZero = replica is not null,
+            },
         };
     }
 

@@ -49,10 +49,12 @@ public sealed class SharedKeysTests
         Assert.All(values, static value => Assert.True(ClientWorkload.IsGenerated(value), value));
     }
 
-    [Fact]
-    public void A_seed_repeats_the_operations_of_each_replica()
+    [Theory]
+    [InlineData("uniform")]
+    [InlineData("conflict")]
+    public void A_seed_repeats_the_operations_of_each_replica(string distribution)
     {
-        var load = new LoadSpec { Seed = 5 };
+        var load = new LoadSpec { Seed = 5, Workload = new() { Distribution = distribution, Conflicts = 20 } };
 
         Assert.Equal(Keys(Operations(load, West, 11)), Keys(Operations(load, West, 12)));
         Assert.NotEqual(Keys(Operations(load, West, 11)), Keys(Operations(load, East, 11)));
