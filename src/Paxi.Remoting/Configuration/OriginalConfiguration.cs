@@ -24,7 +24,9 @@ internal static partial class OriginalConfiguration
     public static bool IsAt(string path) => Find(path) is not null;
 
     /// <summary>Whether <see cref="IsAt"/> holds, and the file has a workload.</summary>
-    public static bool HasBenchmark(string path) => Find(path)?.Content.HasPath("benchmark") == true;
+    public static bool HasBenchmark(string path) => Find(path) is { } file
+        && file.Content.Root.GetObject().Items.Any(static field =>
+            field.Key.Equals("benchmark", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Replaces the content of a file in this format, and adds a warning with the ignored fields.</summary>
     /// <exception cref="ConfigurationException">A replica ID or an address is invalid.</exception>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using CsCheck;
 using Paxi.Actors.Configuration;
+using Paxi.Remoting.Configuration;
 using Paxi.Tests;
 using Xunit;
 
@@ -50,6 +51,26 @@ public sealed class OriginalConfigurationTests
     [InlineData(OneReplica + """, "TLS": { "key": "a.key" }""", "move it into an object \"paxi\"")]
     public void A_wrong_field_is_named(string fields, string error) => Assert.Contains(
         error, Assert.Throws<ConfigurationException>(() => Parse(fields)).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("benchmark", true)]
+    [InlineData("Benchmark", true)]
+    [InlineData("other", false)]
+    public void The_name_of_the_workload_may_have_any_case(string name, bool isWorkload)
+    {
+        var directory = Directory.CreateTempSubdirectory("paxi-tests-");
+        try
+        {
+            var path = Path.Combine(directory.FullName, "config.json");
+            File.WriteAllText(path, $$"""{ {{OneReplica}}, "{{name}}": { "K": 5 } }""");
+
+            Assert.Equal(isWorkload, OriginalConfiguration.HasBenchmark(path));
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
 
     [Fact]
     public void An_Akka_address_stays_as_it_is() => Assert.Equal(
