@@ -45,6 +45,11 @@ internal sealed record SharedKeys(string Prefix)
         var keys = settings is { Distribution: "conflict", K: > 1 }
             ? $"the hot key {workload.Key(0)} and the keys {workload.Key(1)} to {last}"
             : $"the keys {workload.Key(0)} to {last}";
+        if (settings.Inserts)
+        {
+            keys += $", and writing {workload.Key(settings.K)} and upward without a limit, even if those keys exist";
+        }
+
         return Prefix.Length == 0 ? keys : $"{keys}; --key-prefix sets or removes the prefix {Prefix}";
     }
 }

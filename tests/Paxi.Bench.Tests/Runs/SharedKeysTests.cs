@@ -93,6 +93,16 @@ public sealed class SharedKeysTests
         Assert.Contains("the key p4 has another placement rule", warning, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false, "the keys 20 to 24")]
+    [InlineData(true, "the keys 20 to 24, and writing 25 and upward without a limit, even if those keys exist")]
+    public void The_description_names_every_key_that_may_be_overwritten(bool inserts, string expected)
+    {
+        var load = new LoadSpec { Workload = new() { K = 5, Min = 20, Inserts = inserts } };
+
+        Assert.Equal(expected, SharedKeys.Of(null, load).Describe(load, zones: 1));
+    }
+
     private static PaxiSettings Settings(string algorithm, string more) => PaxiSettings.Parse(
         "test", $"paxi {{\n{more}\n}}", new SettingsOverrides { Algorithm = algorithm, Zones = 3, Nodes = 1 });
 
