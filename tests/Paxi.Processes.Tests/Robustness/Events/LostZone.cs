@@ -12,9 +12,20 @@ internal sealed class LostZone(string id, bool keepsAddress)
     public override Task BeginAsync(Round round) => round.Cluster[id].KillAsync();
 
     public override Task ContinueAsync(Round round) =>
-        round.Cluster[id].State == NodeState.Down ? RemoveAsync(round.Cluster) : _replacement.ContinueAsync(round);
+        round.Cluster[id].State == NodeState.Down ? RemoveAsync(round.Cluster) : CompleteAsync(round);
 
     public override Task EndAsync(Round round) => _replacement.BeginAsync(round);
+
+    /// <summary>The removal has taken the zone out of the rules, which would otherwise need both other zones.</summary>
+    private async Task CompleteAsync(Round round)
+    {
+        var isArriving = round.Cluster[id].State == NodeState.Arriving;
+        await _replacement.ContinueAsync(round);
+        if (isArriving && round.Cluster.Topology.HasRules)
+        {
+            await round.Cluster.RunAsync("placement", "apply", round.Cluster.ConfigurationFile);
+        }
+    }
 
     private async Task RemoveAsync(ClusterUnderTest cluster)
     {
