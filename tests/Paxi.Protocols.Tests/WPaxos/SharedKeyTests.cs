@@ -109,6 +109,32 @@ public sealed class SharedKeyTests(ITestOutputHelper output)
         Assert.All(results, static result => Assert.True(result.IsDone));
     }
 
+    /// <summary>Each round of that replica takes about a second, and the other two regions form a quorum.</summary>
+    [Theory]
+    [InlineData("", 100_000)]
+    [ExtendedData(Homes, 20_000)]
+    [ExtendedData("", 1_000_000)]
+    public void The_queue_leaves_a_replica_whose_links_are_full(string settings, int bytes)
+    {
+        using var cluster = new ThreeRegionCluster(settings);
+        Load(cluster, rate: 3, zone => (zone, Order(zone, Write("warehouse"))), seconds: 5);
+        var claimant = cluster.ZoneOf("warehouse")!.Value;
+        var simulated = cluster.Simulated;
+        simulated.Network.Options = simulated.Network.Options with { Bandwidth = 20_000_000 };
+        foreach (var client in Enumerable.Range(0, 3).Select(_ => simulated.ClientAt($"{claimant}.1")))
+        {
+            var prefix = $"{s_prefixes[claimant - 1]}{client.Name}";
+            new TimedLoad(simulated, client, number => new Set($"{prefix}/{number}", new byte[bytes]))
+                .StartClosedLoop(workers: 4_000_000 / bytes);
+        }
+
+        var meanwhile = Load(cluster, rate: 1, zone => (zone, Order(zone, Write("warehouse"))), seconds: 10);
+
+        Assert.All(meanwhile, static result => Assert.True(result.IsDone));
+        Assert.NotEqual(claimant, cluster.ZoneOf("warehouse"));
+        AssertFast(Load(cluster, rate: 0.5, zone => OrderAvoiding(claimant, zone), seconds: 10));
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData(Homes)]
