@@ -81,7 +81,10 @@ internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? save
             return $"it was deleted from the file of {offer.From}";
         }
 
-        if (!sources.Untraced.Contains(key))
+        // An earlier release cannot say whether the setting was deleted, or is only in the file of a third node. An
+        // upgrade must keep the latter, but doubt must not leave the node open to every caller.
+        var opensNode = (key, offer.Settings[key]) is ("admin", "on" or "true") or ("epochs.changes", "on");
+        if (!sources.Untraced.Contains(key) || !opensNode)
         {
             return null;
         }
@@ -91,10 +94,7 @@ internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? save
             return $"the file of {offer.From} does not have it";
         }
 
-        // An earlier release cannot say whether the setting was deleted here, or is only in another file. An upgrade
-        // must keep the latter, but doubt must not leave the node open to every caller.
-        var opensNode = (key, offer.Settings[key]) is ("admin", "on" or "true") or ("epochs.changes", "on");
-        return opensNode && saved is not null && sources.DescribesCluster ? "this node's file does not have it" : null;
+        return saved is not null && sources.DescribesCluster ? "this node's file does not have it" : null;
     }
 
     /// <summary>Keeps a setting that another one needs, as a long lease needs a long election timeout.</summary>

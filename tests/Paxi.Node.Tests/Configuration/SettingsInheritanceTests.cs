@@ -63,9 +63,10 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
         AssertKeysEverywhere(s_keptKeys);
     }
 
+    /// <summary>Only the founder starts from its file alone, and so shows that no file has the rest.</summary>
     [Theory]
     [MemberData(nameof(Orders))]
-    public void An_upgrade_drops_admin_and_the_next_restart_drops_the_rest(string order, bool replacesFounder)
+    public void An_upgrade_drops_admin_and_the_founder_drops_the_rest(string order, bool replacesFounder)
     {
         StartAll(All, All, replacesFounder);
         _earlierRelease.UnionWith(_books.Keys);
@@ -75,7 +76,7 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
         Assert.All(_books.Values, static book => Assert.False(book.Current.Settings.ContainsKey("admin")));
         Restart(order);
 
-        AssertKeysEverywhere(s_keptKeys);
+        AssertKeysEverywhere(replacesFounder ? [.. s_keptKeys, "batch.pipeline", "steal.policy"] : s_keptKeys);
     }
 
     [Theory]
@@ -91,6 +92,19 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
             Restart($"{node}");
             AssertKeysEverywhere(keys);
         }
+    }
+
+    [Fact]
+    public void An_upgrade_keeps_a_setting_while_the_only_node_whose_file_has_it_is_down()
+    {
+        StartAll(Kept, "algorithm = wpaxos");
+        _earlierRelease.UnionWith(_books.Keys);
+
+        Join(2, Answer(3));
+        Join(3, Answer(2));
+        Join(2, Answer(3));
+
+        AssertKeysEverywhere(s_keptKeys);
     }
 
     [Fact]
