@@ -34,6 +34,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>While a refresh is unanswered, how often the contact points are asked for new addresses.</summary>
+    private static readonly TimeSpan OverdueInterval = TimeSpan.FromSeconds(2);
+
     /// <summary>Longer than the time for which Akka.Remote drops messages to a lost peer.</summary>
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(400);
 
@@ -139,6 +142,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
             case Refresh refresh:
                 OnRefresh(refresh.InUse);
                 break;
+            case RefreshOverdue:
+                ResolveIndirectContacts();
+                break;
             case DisassociatedEvent closed:
                 OnDisconnected(closed.RemoteAddress);
                 break;
@@ -168,8 +174,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         Publish(isOverdue: message is StartupOver);
         if (!IsDescribing && _sources.TryDequeue(out var source))
         {
-            _probes.Expect(source);
-            Run(Step.Describe, source, () => _probes.DescribeAsync(source, _table.Info?.Deployment), OnDescribed);
+            Describe(source, OnDescribed);
         }
 
         CloseSurplusChannels();
@@ -201,7 +206,21 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         _sources = new Queue<Address>(listed.OrderBy(address => address != inUse).Union(_table.ConfiguredAddresses));
         var isOutside = _options.LearnsMembers && !_isOnClusterNetwork;
         _contacts.Where(one => isOutside || !listed.Contains(_table.AddressOf(one))).ToList().ForEach(Resolve);
+
+        // Before the first description, each resolved contact joins the queue, so the refresh would never end.
+        if (_table.Info is not null)
+        {
+            Timers.StartPeriodicTimer(nameof(RefreshOverdue), new RefreshOverdue(), OverdueInterval);
+        }
+
+        if (_failures > 0)
+        {
+            ResolveIndirectContacts();
+        }
     }
+
+    /// <summary>All replicas may have restarted with new addresses, which only these contact points lead to.</summary>
+    private void ResolveIndirectContacts() => _table.IndirectContacts.ToList().ForEach(Resolve);
 
     private void OnDisconnected(Address address)
     {
@@ -319,7 +338,30 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         {
             _sources.Enqueue(source);
         }
+        else if (_table.IsUnannounced(name) && !answer.IsDenied)
+        {
+            // It must not wait in the queue, where each outdated address takes a timeout.
+            Describe(source, OnNewAddressDescribed);
+        }
     }
+
+    private void Describe(Address source, Action<ClusterInfo?> handle)
+    {
+        _probes.Expect(source);
+        Run(Step.Describe, source, () => _probes.DescribeAsync(source, _table.Info?.Deployment), handle);
+    }
+
+    /// <summary>Only a success ends the refresh, because the replica may be one that was removed.</summary>
+    private void OnNewAddressDescribed(ClusterInfo? info)
+    {
+        if (LearnFromVoter(info))
+        {
+            EndRefresh(isCurrent: true);
+        }
+    }
+
+    /// <summary>Records a description, and returns whether it is current.</summary>
+    private bool LearnFromVoter(ClusterInfo? info) => info is not null && _table.Learn(info) && info.HasVote(info.From);
 
     private void OnBypassed(Address name, HandshakeAnswer atContact, HandshakeAnswer? direct)
     {
@@ -353,13 +395,17 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         }
 
         // A removed replica no longer learns of changes, so the next one is asked too.
-        var isCurrent = info is not null && _table.Learn(info) && info.HasVote(info.From);
-        if (!isCurrent && _sources.Count > 0)
+        var isCurrent = LearnFromVoter(info);
+        if (isCurrent || _sources.Count == 0)
         {
-            return;
+            EndRefresh(isCurrent);
         }
+    }
 
+    private void EndRefresh(bool isCurrent)
+    {
         _sources.Clear();
+        Timers.Cancel(nameof(RefreshOverdue));
         _pin.Fallback = isCurrent ? [] : [.. _table.ConfiguredAddresses.Distinct()];
         _failures = isCurrent ? 0 : Math.Min(_failures + 1, MaxQuickRetries);
         RefreshAfter(_failures is 0 or MaxQuickRetries ? RefreshInterval : RetryInterval);
@@ -427,6 +473,8 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
     /// <param name="InUse">The replica that the client sends its commands to.</param>
     internal sealed record Refresh(Address? InUse) : INoSerializationVerificationNeeded;
+
+    private sealed record RefreshOverdue : INoSerializationVerificationNeeded;
 
     private sealed record StartupOver : INoSerializationVerificationNeeded;
 

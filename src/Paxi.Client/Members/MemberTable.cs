@@ -46,6 +46,10 @@ internal sealed class MemberTable(ImmutableArray<Member> configured, MemberOptio
     /// <summary>The contact points at which a new channel may reach a voter that the client cannot reach yet.</summary>
     public IEnumerable<Address> ContactsToExplore => ReachesAllVoters ? [] : _names.Keys.Where(MayBeForwarded);
 
+    /// <summary>The contact points whose replicas announce another address, such as an IP address.</summary>
+    public IEnumerable<Address> IndirectContacts =>
+        _names.Where(static pair => !HaveSameEndpoint(pair.Key, pair.Value)).Select(static pair => pair.Key);
+
     /// <summary>The voters that the client would use if it could reach them.</summary>
     public IEnumerable<Address> Unverified => Voters.Select(static voter => voter.Address)
         .Except(ConfiguredNames).Where(address => !_verified.Contains(address));
@@ -71,6 +75,9 @@ internal sealed class MemberTable(ImmutableArray<Member> configured, MemberOptio
     private bool SeeksNearestZone => options.Zone is null && !configured[0].HasId;
 
     public static bool HaveSameEndpoint(Address one, Address other) => (one.Host, one.Port) == (other.Host, other.Port);
+
+    /// <summary>Whether there is a description of the cluster, and it lacks that address.</summary>
+    public bool IsUnannounced(Address name) => Info is not null && Announced.All(replica => replica.Address != name);
 
     public Address AddressOf(Address contact) => RoutesAt(contact)[0].Address;
 

@@ -63,6 +63,22 @@ public sealed class MemberFinderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_contact_point_is_asked_again_when_no_known_address_describes_the_cluster()
+    {
+        _direct.SetResult(new HandshakeAnswer(Announced, 7, default, IsDenied: false, TimeSpan.Zero));
+        var finder = Start(startupLimit: TimeSpan.FromHours(1));
+        await Polling.Default.UntilAsync(() => Route == Announced);
+
+        _announced = Contact.WithPort(3);
+
+        await Polling.Default.UntilAsync(() =>
+        {
+            finder.Tell(new MemberFinder.Refresh(InUse: Announced));
+            return Route == _announced;
+        });
+    }
+
+    [Fact]
     public async Task A_handshake_that_hangs_does_not_hold_up_the_next_one()
     {
         var answer = new HandshakeAnswer(Announced, 7, default, IsDenied: false, TimeSpan.Zero);
