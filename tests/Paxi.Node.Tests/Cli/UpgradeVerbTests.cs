@@ -53,6 +53,20 @@ public sealed class UpgradeVerbTests : CommandLineSpec
         Assert.DoesNotContain(Cluster.Requests, IsChange);
     }
 
+    [Theory]
+    [InlineData("upgrade")]
+    [InlineData("upgrade finish")]
+    public async Task The_newest_level_is_not_reported_as_proof_that_every_voter_is_upgraded(string command)
+    {
+        // Release 0.7.0 reports the same status as a later one.
+        Answer("wpaxos", "yyy");
+        var ran = await RunAsync(command);
+
+        Assert.Equal(0, ran.Status);
+        Assert.DoesNotContain("The upgrade is finished", ran.Out, StringComparison.Ordinal);
+        Assert.Contains("nothing to finish", ran.Out, StringComparison.Ordinal);
+    }
+
     private static bool IsChange(string request) => request.Contains("upgrade=finish", StringComparison.Ordinal);
 
     private static string Roles(char level) => $$"""

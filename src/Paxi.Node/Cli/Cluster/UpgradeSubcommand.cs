@@ -49,11 +49,12 @@ internal static class UpgradeSubcommand
         IClusterAccess cluster, bool finishes, CancellationToken cancellation)
     {
         var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
-        var finished = new ChangeResult(ChangeOutcome.Done, "The upgrade is finished.");
         var unfinished = status.VotersWithoutWriteLimits;
         if (unfinished is [] && status.NewestEpoch?.Epoch.Level >= Epoch.NewestLevel)
         {
-            return finished;
+            // Several releases can have the same level, and the status does not name a replica's release.
+            return new(ChangeOutcome.Done, "The cluster already has the newest feature level, so there is nothing to "
+                + "finish. To see which release a replica runs, run `paxi --version` on its machine.");
         }
 
         var drivers = unfinished is [] ? status.UpgradedVoters : unfinished;
@@ -73,7 +74,7 @@ internal static class UpgradeSubcommand
 
         var result = await new ChangeRequest(cluster, $"upgrade={Finish}") { Body = "" }
             .SendAsync(drivers, cancellation);
-        return result.Outcome == ChangeOutcome.Done ? finished : result;
+        return result.Outcome == ChangeOutcome.Done ? new(ChangeOutcome.Done, "The upgrade is finished.") : result;
     }
 
     private static void Print(CliContext context, string text, bool isJson)
