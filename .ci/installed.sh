@@ -3,7 +3,7 @@
 installed() { # installed FOLDER [env SETTING...]
   local folder=$1 before=$failed ports index way
   # Packages of Paxi get a version that no cache has, and go into none that stays.
-  local version=0.8.0-ci.$EPOCHSECONDS
+  local version=0.9.0-ci.$EPOCHSECONDS
   local cache=${NUGET_PACKAGES:-$HOME/.nuget/packages}
   local elsewhere=("${@:2}" "NUGET_PACKAGES=$folder/cache" "NUGET_FALLBACK_PACKAGES=$cache" timeout 300)
   local log=$folder/log checkout=$PWD

@@ -3,6 +3,7 @@
 
 declare -gA release_commit=(
   [0.1.0]=a502d1f [0.2.0]=679b48a [0.3.0]=ac8a013 [0.4.0]=7a57e6f [0.5.0]=928c061 [0.6.0]=e1b52a0 [0.7.0]=fd62a5c
+  [0.8.0]=9290af3
 )
 releases=($(printf '%s\n' "${!release_commit[@]}" | sort -V))
 # The newest release stands for the others, so that a default run builds only one.
@@ -67,8 +68,9 @@ check_upgrades() { # check_upgrades PAXI_DLL: call start_release_builds first
   local number rollback
   await_background "releases"
   # The part "extended" adds the oldest release, and 0.4.0, because a replica that is rolled back to 0.4.0 must block
-  # "paxi upgrade finish". It adds 0.5.0, whose envelopes do not name their sender, and 0.6.0, which lacks level 5.
-  for number in ${PAXI_EXTENDED:+0.1.0 0.4.0 0.5.0 0.6.0} "${releases[-1]}"; do
+  # "paxi upgrade finish". It adds 0.5.0, whose envelopes do not name their sender, 0.6.0, which lacks level 5,
+  # and 0.7.0, which does not say where its settings come from.
+  for number in ${PAXI_EXTENDED:+0.1.0 0.4.0 0.5.0 0.6.0 0.7.0} "${releases[-1]}"; do
     [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its upgrade" 1; continue; }
     [ "$number" = 0.1.0 ] && rollback= || rollback=rollback
     step "upgrade from $number under load" 12 \
