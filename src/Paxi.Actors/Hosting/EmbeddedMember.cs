@@ -156,10 +156,9 @@ internal sealed class EmbeddedMember : IReplicaObserver
 
         _whyNotJoined = $"{Self} has no vote yet: waiting for {string.Join(", ", Newcomers())} to catch up";
         _log.Info("Replica {0}", _whyNotJoined);
-        if (!isReplacement
-            && VoteRequest.LoneZoneWarning(_options.Protocol, _settings, _epoch!, Newcomers()) is { } lone)
+        foreach (var line in isReplacement ? [] : JoinWarnings.For(_options.Protocol, _settings, _epoch!, Newcomers()))
         {
-            _log.Warning("Replica {0}", lone);
+            _log.Warning("Replica {0}", line);
         }
 
         await request.RunAsync(Newcomers, Voters, OnRefused, cancellation).ConfigureAwait(false);

@@ -26,21 +26,6 @@ internal sealed class VoteRequest(ActorSystem system, PaxiSettings settings, Rep
         return candidates.Except(epoch.Voters).Order();
     }
 
-    /// <summary>A warning if a zone that phase 1 needs is about to get a single voter; otherwise null.</summary>
-    public static string? LoneZoneWarning(
-        IProtocol protocol, PaxiSettings settings, Epoch epoch, IReadOnlyList<ReplicaId> newcomers)
-    {
-        var needsEveryZone = protocol.Promises.PlacementRules && settings.Section.GetInt("grid.fz") == 0;
-        if (!needsEveryZone || newcomers is not [var only] || epoch.Voters.Any(voter => voter.Zone == only.Zone))
-        {
-            return null;
-        }
-
-        return $"{only} joins as the only voter of zone {only.Zone}. With fz = 0, no zone can create or steal keys "
-            + "while it is down, until its zone has three voters. To add a zone at once, set "
-            + $"paxi.{IdSettings.JoinWithKey} = [\"{only.Zone}.1\", \"{only.Zone}.2\", \"{only.Zone}.3\"] on its nodes";
-    }
-
     /// <summary>The epoch of the replica at an address; null if it does not answer soon.</summary>
     public static Task<EpochView?> AskEpochAsync(ActorSystem system, Address address, CancellationToken cancellation) =>
         AskAsync<EpochView>(system, address, EpochRequest.Instance, s_askTimeout, cancellation);

@@ -55,7 +55,7 @@ internal static class Joining
         var settings = deployment.Settings;
         var add = arrival.Newcomers.ToArray();
         output.Line($"{node.Id} has no vote yet in {arrival.Epoch}; asking for votes for {string.Join(", ", add)}");
-        if (VoteRequest.LoneZoneWarning(deployment.Protocol, settings, arrival.Epoch, add) is { } warning)
+        foreach (var warning in JoinWarnings.For(deployment.Protocol, settings, arrival.Epoch, add))
         {
             output.Warning(warning);
         }
