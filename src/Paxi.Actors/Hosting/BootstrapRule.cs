@@ -21,7 +21,7 @@ internal sealed record BootstrapVerdict(ImmutableArray<ReplicaAddress> Voters, s
 /// <summary>Decides whether an empty node that has found no cluster may bootstrap one. It does no I/O.</summary>
 internal static class BootstrapRule
 {
-    /// <param name="isRequested">Whether the operator has stated that the cluster is new.</param>
+    /// <param name="isRequested">See <see cref="BootstrapPermission.Requested"/>.</param>
     public static BootstrapVerdict Alone(ReplicaAddress self, IEnumerable<SeedAnswer> answers, bool isRequested)
     {
         var doubts = answers.Where(answer => answer.Replica?.Remote.Equals(self.Remote) != true

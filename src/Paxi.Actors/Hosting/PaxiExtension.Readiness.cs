@@ -50,9 +50,9 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
         }
     }
 
-    internal string? WhyNotReady(ReplicaStatus? status) => (status, _member?.WhyNotJoined) switch
+    internal string? WhyNotReady(ReplicaStatus? status) => (status, _host?.Vote.WhyNotJoined) switch
     {
-        (null, _) when Replica is null => _seeds.WhyWaiting ?? "this actor system has not started a replica",
+        (null, _) when Replica is null => _start.WhyWaiting ?? "this actor system has not started a replica",
         (null, _) => "the replica does not answer; it may be reading its journal",
         ({ State: ReplicaState.Running }, { } joining) =>
             status.Parse().Links.Mismatched.IsEmpty
@@ -64,7 +64,7 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
 
     internal async Task<ReplicaStatus?> StatusAsync(CancellationToken cancellation)
     {
-        if (_whyExcluded is { } reason)
+        if (_whyStopped is { } reason)
         {
             return new ReplicaStatus(_self!.Value, ReplicaState.Failed, reason, []);
         }
@@ -99,7 +99,7 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
                 }
 
                 var now = TimeSpan.FromMilliseconds(Environment.TickCount64);
-                outages.Observe(status?.Parse(), _member!.CurrentEpoch, now);
+                outages.Observe(status?.Parse(), _host!.Vote.Epoch, now);
             }
         }
         catch (SchedulerException)

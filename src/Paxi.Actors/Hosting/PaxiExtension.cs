@@ -1,26 +1,21 @@
-using System.Security.Cryptography;
 using Akka;
 using Akka.Actor;
-using Akka.Cluster;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
-using Paxi.Actors.Membership;
-using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Client.Hosting;
 using Paxi.Client.Members;
-using Paxi.Core.Commands;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Serialization;
 using Paxi.Remoting.Transport.ActorPaths;
 using Paxi.Remoting.Transport.Admission;
 using Paxi.Remoting.Transport.Connections;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Hosting;
 
@@ -43,7 +38,7 @@ public sealed partial class PaxiExtension : IExtension
 
     private readonly ExtendedActorSystem _system;
     private readonly EmbeddedActors _actors;
-    private readonly EmbeddedSeeds _seeds;
+    private readonly EmbeddedStart _start;
     private readonly VoterFeed _voters = new();
     private readonly Lock _gate = new();
 
@@ -53,11 +48,10 @@ public sealed partial class PaxiExtension : IExtension
     private readonly Lazy<AkkaTransport> _transport;
     private PaxiClient? _client;
     private volatile ReplicaHandle? _replica;
-    private EmbeddedMember? _member;
+    private ReplicaHost? _host;
     private ReplicaId? _self;
     private bool _needsLeader;
-    private volatile string? _whyExcluded;
-    private ulong _startingCluster;
+    private volatile string? _whyStopped;
 
     internal PaxiExtension(ExtendedActorSystem system)
     {
@@ -65,7 +59,7 @@ public sealed partial class PaxiExtension : IExtension
         _self = system.Settings.Setup.Get<ReplicaSetup>() is { HasValue: true } setup ? setup.Value.Self : null;
         // The section akka is not injected, because it must keep showing the values that the system started with.
         system.Settings.InjectTopLevelFallback(Reference.Under("paxi", Reference.Section()));
-        _seeds = new EmbeddedSeeds(system, _actors);
+        _start = new EmbeddedStart(system, _actors);
         _settings = new(() => ReadSettings(system));
         _transport = new(() => new AkkaTransport(system, _settings.Value));
         if (system.Serialization.FindSerializerForType(typeof(IWireMessage)) is not PaxiSerializer)
@@ -163,18 +157,19 @@ public sealed partial class PaxiExtension : IExtension
             Claim(options);
             try
             {
-                _seeds.BeginStart();
+                _start.BeginStart();
                 _replica = Start(options, _settings.Value);
             }
             catch
             {
-                _seeds.AbandonStart();
+                _start.AbandonStart();
                 _self = previous;
                 throw;
             }
 
             HandOverOnShutdown(_replica);
-            _ = StopIfExcludedAsync(_replica);
+            _ = StopIfRefusedAsync(_replica, _host!);
+            _ = FollowVoteAsync(_host!);
             _ = LogOutagesAsync(options);
             return _replica;
         }
@@ -193,19 +188,23 @@ public sealed partial class PaxiExtension : IExtension
                         : $"this actor system already hosts replica {_self}");
             }
 
-            _seeds.ListSelf(options.Self);
+            _start.ListSelf(options.Self);
             _self = options.Self;
             _needsLeader = options.Protocol.NeedsLeader;
         }
     }
 
-    /// <summary>Stops a replica without users that finds itself in a cluster with access control.</summary>
-    private async Task StopIfExcludedAsync(ReplicaHandle replica)
+    private static async Task FollowVoteAsync(ReplicaHost host)
     {
-        var protection = RemoteAccess.Find(_system)?.Control.Protection ?? new(hasUsers: false);
-        _ = DotNettyAccessCheck.RunAsync(_system, _settings.Value, _startingCluster, protection);
-        _whyExcluded = await protection.Excluded.ConfigureAwait(false);
-        Log.Log(Akka.Event.LogLevel.ErrorLevel, null, $"Paxi stops replica {_self}: {_whyExcluded}");
+        _ = host.RunVoteAsync(CancellationToken.None);
+        await host.Vote.Lost.ConfigureAwait(false);
+        host.Vote.WarnOfNoVote();
+    }
+
+    private async Task StopIfRefusedAsync(ReplicaHandle replica, ReplicaHost host)
+    {
+        _whyStopped = await host.Refusal.ConfigureAwait(false);
+        Log.Log(Akka.Event.LogLevel.ErrorLevel, null, $"Paxi stops replica {_self}: {_whyStopped}");
         replica.Replica.Tell(PoisonPill.Instance, ActorRefs.NoSender);
         replica.Links.Tell(PoisonPill.Instance, ActorRefs.NoSender);
     }
@@ -237,84 +236,51 @@ public sealed partial class PaxiExtension : IExtension
         }
 
         settings.Access.RequireTokens();
-        if (Security.Exposure.Warning(settings, [address with { Rest = null }], _system.Settings.Config) is { } exposed)
-        {
-            Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi {exposed}");
-        }
-
-        var floor = settings.Section.GetLong(StoreBodies.RevisionFloorSetting);
-        if (ClockFloor.PrecisionWarning(StoreBodies.RevisionFloorSetting, floor) is { } imprecise)
-        {
-            Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi: {imprecise}");
-        }
-
-        var machine = options.StateMachine ?? (() => new KeyValueStore(settings.Section.GetInt("store.max-versions")));
+        var (self, protocol, log) = (address with { Rest = null }, options.Protocol, _start.Log);
+        StartAdvice.ForSettings(settings, [self], _system.Settings.Config).ToList().ForEach(log.Warn);
+        var machine = options.StateMachine ?? (() => ReplicaHost.CreateStore(settings));
         var journal = new Lazy<IJournalStore>(() =>
         {
-            var opened = options.Store?.Invoke() ?? Open(options, settings, options.Joins || _seeds.Apply(settings));
+            var opened = options.Store?.Invoke()
+                ?? ReplicaHost.OpenJournal(settings, protocol, self.Id, options.Joins || _start.FollowsSeeds(settings));
             _system.RegisterOnTermination(opened.Dispose);
             return opened;
         });
-        var entry = _seeds.Plan(options, settings, journal);
-        var joins = entry.Decision.AsksForVote;
-        var quorums = Checked(settings, entry, () =>
+        var plan = _start.Plan(options, settings, journal);
+        var voter = plan.Voters.Contains(self.Id) ? self.Id : plan.Voters[0];
+        var quorums = plan.CreateQuorums(protocol, settings, voter, machine);
+        var host = new ReplicaHost(plan, settings, protocol, self, journal.Value, log, options.Store is null);
+        if (host.Stored is null)
         {
-            var created = entry.CreateQuorums(options.Protocol, settings.Section);
-            var voter = entry.Voters.Contains(options.Self) ? options.Self : entry.Voters[0];
-            ProtocolCheck.Run(options.Protocol, voter, created, settings.Section, machine);
-            return created;
-        });
-        var store = journal.Value;
-        if (options.Store is null && settings.Journal == JournalKind.Disk)
-        {
-            AccessMark.Enforce(Path.Combine(settings.DataDirectory, options.Self.ToString()), settings);
-            if (RemoteAccess.Find(_system) is { } access)
-            {
-                _ = AccessMark.KeepCompletionAsync(settings, options.Self, access.Control.Replicas,
-                    line => Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi: {line}"));
-            }
+            plan.CheckBootstrap(protocol, settings);
         }
 
-        if (!joins && options.Protocol.Promises.PlacementRules && EpochJournal.Find(store) is null)
+        var access = RemoteAccess.Find(_system)?.Control;
+        if (options.Store is null && access is not null)
         {
-            Checked(settings, entry, () =>
-                ConfiguredPlacement.ForBootstrap(options.Protocol, entry.Voters, settings.Section));
+            _ = AccessMark.KeepCompletionAsync(settings, self.Id, access.Replicas, log.Warn);
         }
 
-        _startingCluster = EpochJournal.ClusterIdIn(store);
-        _member = new EmbeddedMember(_system, settings, options, entry, store, _actors, _transport.Value, _voters);
-        var start = new ReplicaStart
+        var start = host.Describe(quorums, _transport.Value, machine) with
         {
-            Self = options.Self,
-            Joins = joins,
-            HostAsksForVote = joins,
-            AnnouncesMove = entry.Decision.AnnouncesMove,
-            Observer = _member,
-            Protocol = options.Protocol,
-            Quorums = quorums,
-            Settings = settings.Section,
-            Store = store,
-            Transport = _transport.Value,
-            Registry = WireRegistry.Of(options.Protocol),
-            StateMachine = machine,
             OwnMachine = options.StateMachine?.Invoke() is { } own and not KeyValueStore ? own : null,
-            MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
-            Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
         };
-        var replica = Start(start);
-        var membership = !_system.HasExtension<Cluster>() ? null : _actors.Start(
-            MembershipActor.Props(_transport.Value, replica.Links), MembershipActor.Name, "paxi-membership");
-        _member.ServeAdmin(start, replica.Replica, membership, () => PaxiClient.Start(
-            ClientSettings.Create(settings.Section, [options.Self]), _transport.Value,
-            props => _actors.Start(props, "local-client", "paxi-local-client")));
-        return replica;
+        _host = host;
+        return host.Start(
+            _system, start, StartActor, _voters, access?.Protection ?? new(hasUsers: false),
+            () => new RangeSnapshotReader(_system, StartLocalClient(), () => start.Usage.Stores));
+
+        PaxiClient StartLocalClient() => PaxiClient.Start(
+            ClientSettings.Create(settings.Section, [self.Id]), _transport.Value,
+            props => StartActor(props, "local-client"));
     }
 
-    private ReplicaHandle Start(ReplicaStart start)
+    private IActorRef StartActor(Props props, string name)
     {
         try
         {
-            return ReplicaHandle.Start(_system, start, (props, name) => _actors.Start(props, name, name));
+            var isKnownToPeers = name is ReplicaHandle.LinksName or ReplicaHandle.ReplicaName;
+            return _actors.Start(props, name, isKnownToPeers ? name : $"paxi-{name}");
         }
         catch (InvalidActorNameException fault)
         {
@@ -330,7 +296,7 @@ public sealed partial class PaxiExtension : IExtension
         // The application may use the client before its replica has started.
         if (_self is { } self)
         {
-            _seeds.ListSelf(self);
+            _start.ListSelf(self);
         }
 
         var settings = PaxiSettings.Of(system);
@@ -343,18 +309,6 @@ public sealed partial class PaxiExtension : IExtension
     {
         system.Serialization.AddSerializer(name, serializer);
         system.Serialization.AddSerializationMap(messages, serializer);
-    }
-
-    private static IJournalStore Open(PaxiOptions options, PaxiSettings settings, bool mayJoin)
-    {
-        if (settings.Journal == JournalKind.Memory)
-        {
-            return new MemoryJournalStore();
-        }
-
-        var directory = Path.Combine(settings.DataDirectory, options.Self.ToString());
-        var agreed = AgreedSettings.Of(options.Protocol, settings.Section);
-        return new RocksDbJournalStore(directory, agreed.Identity(options.Self, options.Protocol.Name), mayJoin);
     }
 
     private PaxiClient StartClient()
@@ -382,22 +336,6 @@ public sealed partial class PaxiExtension : IExtension
             _ => _transport.Value,
         };
         return PaxiClient.Start(own, transport, props => _actors.Start(props, "client", "paxi-client"));
-    }
-
-    private static T Checked<T>(PaxiSettings settings, StartPlan plan, Func<T> part)
-    {
-        try
-        {
-            return part();
-        }
-        catch (ArgumentException fault)
-        {
-            var advice = fault is QuorumException && plan.Known?.InitialVoters is not null
-                ? $"; {StartAdvice.ForQuorums(plan.Voters)}"
-                : "";
-            throw new ConfigurationException(
-                $"{fault.Message.ReplaceLineEndings(" ")} ({settings.Source}){advice}", fault);
-        }
     }
 }
 

@@ -49,6 +49,14 @@ internal sealed record SeedAnswer(Address Node, SeedState State, ClusterInfo? Cl
         .Select(static answer => answer.Cluster!).GroupBy(static info => info.Deployment)
         .FirstOrDefault()?.MaxBy(static info => info.Epoch?.Number);
 
+    /// <summary>The cluster of <see cref="Newest"/>, or else what the seed nodes have answered.</summary>
+    public static SearchResult ResultOf(SeedAnswer[] answers) => Newest(answers) is { } cluster
+        ? new(cluster, $"the cluster at {cluster.Find(cluster.From)!.Remote}")
+        : new(null, string.Join("; ", answers.Where(static answer => answer.IsSeed)));
+
+    public bool IsReplica(ReplicaId id, ulong cluster) =>
+        State == SeedState.InCluster && Cluster!.From == id && Cluster.Deployment == cluster;
+
     public override string ToString() => Detail ?? State switch
     {
         SeedState.Down => $"{Node} refuses connections",
@@ -58,7 +66,7 @@ internal sealed record SeedAnswer(Address Node, SeedState State, ClusterInfo? Cl
         SeedState.NoReplica => $"{Node} hosts no replica",
         SeedState.Empty when Cluster!.InitialVoters is [_, ..] voters =>
             $"{Cluster.From} at {Node} would bootstrap a cluster of {string.Join(", ", voters)}",
-        SeedState.Empty => $"{Cluster!.From} at {Node} has not found all of its initial voters",
+        SeedState.Empty => $"{Cluster!.From} at {Node} has not found all of its initial voters, or may not bootstrap",
         SeedState.Starting or SeedState.Listening => $"the replica at {Node} is starting",
         _ => $"{Node} hosts replica {Cluster?.From}",
     };

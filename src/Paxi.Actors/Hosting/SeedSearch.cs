@@ -1,21 +1,17 @@
 using System.Collections.Immutable;
-using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
 using Paxi.Actors.Configuration;
-using Paxi.Client.Members;
-using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.Network;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Looks for running replicas among the seed nodes and the members of an application's Akka.Cluster.</summary>
+/// <summary>The network of an embedded replica: the seed nodes and members of its application's Akka.Cluster.</summary>
 /// <param name="seeds">The seed nodes other than this one.</param>
-internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableArray<Address> seeds, StartMarker marker)
-    : ISeedNetwork
+internal sealed class SeedSearch(ExtendedActorSystem system, ImmutableArray<Address> seeds, StartMarker marker)
+    : IStartNetwork
 {
     /// <summary>How many rounds the search waits for Akka.Cluster, which may be unable to form.</summary>
     private const int MembershipRounds = 60;
@@ -23,27 +19,35 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
     /// <summary>How many members are asked at a time for a silent voter. An application may have hundreds.</summary>
     private const int MembersPerSearch = 8;
 
-    private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(5);
-
-    private readonly Cluster _cluster = Cluster.Get(system);
-    private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(SeedSearch));
-    private readonly Callers _callers = new(((ExtendedActorSystem)system).Provider);
-    private volatile string? _reported;
+    private readonly NodeQuestions _questions = new(system, marker);
+    private readonly Callers _callers = new(system.Provider);
     private int _roundsWithoutMembers;
     private uint _turn;
 
-    /// <summary>The last line that was logged about the search; null if there is none.</summary>
-    public string? Progress => _reported;
+    /// <remarks>The application's other nodes may have failed to connect to this one just before it started.</remarks>
+    public int ListeningRounds => BootstrapSearch.QuietRounds + _questions.GatedRounds;
 
-    /// <summary>For how many rounds Akka.Remote drops the messages to a node after a failed connection.</summary>
-    private int GatedRounds => (int)Math.Ceiling(
-        system.Settings.Config.GetTimeSpan("akka.remote.retry-gate-closed-for") / BootstrapSearch.Round);
-
-    /// <summary>The application's other nodes may have failed to connect to this one just before it started.</summary>
-    private int ListeningRounds => BootstrapSearch.QuietRounds + GatedRounds;
+    private Cluster Cluster => Cluster.Get(system);
 
     private IEnumerable<Address> OtherMembers =>
-        _cluster.State.Members.Select(static member => member.Address).Except([_cluster.SelfAddress, .. seeds]);
+        Cluster.State.Members.Select(static member => member.Address).Except([Cluster.SelfAddress, .. seeds]);
+
+    /// <summary>
+    /// Notes the replicas that call while the search runs. A seed node that has restarted forms a new Akka.Cluster, so
+    /// only their messages may show that a cluster is running.
+    /// </summary>
+    public T Listening<T>(Func<T> search)
+    {
+        system.EventStream.Subscribe(_callers, typeof(AllDeadLetters));
+        try
+        {
+            return search();
+        }
+        finally
+        {
+            system.EventStream.Unsubscribe(_callers);
+        }
+    }
 
     /// <inheritdoc cref="Membership.NodeSearch"/>
     public void FindMembers(IReadOnlyList<Address> known, Action<Address> found)
@@ -54,146 +58,18 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
         }
     }
 
-    /// <summary>Asks each seed node once.</summary>
-    public Task<SeedAnswer[]> AskSeedsAsync(CancellationToken cancellation) =>
-        Task.WhenAll(seeds.Select(seed => AskAsync(seed, cancellation)));
-
-    /// <summary>
-    /// Asks the other nodes until one is in a cluster, or nothing suggests that there is one. A seed node that has
-    /// restarted forms a new Akka.Cluster, so only the messages of its replicas may show that a cluster is running.
-    /// </summary>
-    public async Task<SeedAnswer[]> FindRunningAsync(CancellationToken cancellation)
+    /// <remarks>Dedicated seed nodes host no replica, so the other members are asked too.</remarks>
+    public async Task<SeedAnswer[]> AskAsync(CancellationToken cancellation)
     {
-        system.EventStream.Subscribe(_callers, typeof(AllDeadLetters));
-        var listening = Task.Delay(ListeningRounds * BootstrapSearch.Round, cancellation);
-        try
-        {
-            while (true)
-            {
-                var hasListened = listening.IsCompleted;
-                var answers = await WaitWhileStartingAsync(cancellation).ConfigureAwait(false);
-                var callers = string.Join(", ", _callers.Ids.Order());
-                if (SeedAnswer.Newest(answers) is not null || (hasListened && callers.Length == 0))
-                {
-                    return answers;
-                }
-
-                if (callers.Length > 0)
-                {
-                    Warn($"Replica {self} has no data, but is a member of a running cluster according to {callers}. "
-                        + "It waits until its seed nodes lead to that cluster. Check that its volume is mounted. "
-                        + "To bootstrap a separate cluster, stop those replicas and restart this one.");
-                }
-
-                await Task.Delay(BootstrapSearch.Round, cancellation).ConfigureAwait(false);
-            }
-        }
-        finally
-        {
-            system.EventStream.Unsubscribe(_callers);
-        }
-    }
-
-    /// <summary>Asks the other nodes until one is in a cluster, or none is starting a replica.</summary>
-    public async Task<SeedAnswer[]> WaitWhileStartingAsync(CancellationToken cancellation)
-    {
-        Address[] starting = [];
-        while (true)
-        {
-            var answers = await AskAllAsync(cancellation).ConfigureAwait(false);
-
-            // A node that is busy with its start may miss a question.
-            var awaited = Array.FindAll(answers, answer => answer.State is SeedState.Starting or SeedState.Empty
-                || (answer.MayHaveData && starting.Contains(answer.Node)));
-            starting = Array.ConvertAll(awaited, static answer => answer.Node);
-            marker.Await(starting);
-            if (awaited.Length == 0 || SeedAnswer.Newest(answers) is not null)
-            {
-                return answers;
-            }
-
-            Inform($"Replica {self} waits for its seed nodes: {string.Join<SeedAnswer>("; ", awaited)}.");
-            await Task.Delay(BootstrapSearch.Round, cancellation).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Waits until a replica of a cluster answers.</summary>
-    public async Task<ClusterInfo> WaitAsync(CancellationToken cancellation)
-    {
-        while (true)
-        {
-            var answers = await AskAllAsync(cancellation).ConfigureAwait(false);
-            if (SeedAnswer.Newest(answers) is { } cluster)
-            {
-                return cluster;
-            }
-
-            Warn($"Replica {self} at {_cluster.SelfAddress} waits for a cluster to join: "
-                + $"{string.Join("; ", answers.Take(seeds.Length))}. It does not bootstrap one, because it is not the "
-                + "first seed node, or has Joins or bootstrap = off. If the first seed node is to host no replica, "
-                + $"list the IDs of the first replicas in paxi.{StartSettings.InitialVotersKey}.");
-            await Task.Delay(BootstrapSearch.Round, cancellation).ConfigureAwait(false);
-        }
-    }
-
-    /// <inheritdoc cref="BootstrapSearch.AloneAsync"/>
-    /// <param name="run">Runs the search alone or together with others.</param>
-    public async Task<ClusterInfo> BootstrapAsync(
-        ClusterInfo own, string directory, Func<BootstrapSearch, Task<ClusterInfo>> run)
-    {
-        var search = new BootstrapSearch(own, this, Inform, Warn)
-        {
-            Rounds = ListeningRounds,
-            Directory = directory,
-            HowToSkip = $"let {self} list itself in PaxiOptions.Addresses",
-        };
-        system.EventStream.Subscribe(_callers, typeof(AllDeadLetters));
-        try
-        {
-            return await run(search).ConfigureAwait(false);
-        }
-        finally
-        {
-            system.EventStream.Unsubscribe(_callers);
-        }
-    }
-
-    async Task<SeedAnswer[]> ISeedNetwork.AskAsync(CancellationToken cancellation)
-    {
-        var answers = await AskAllAsync(cancellation).ConfigureAwait(false);
-
-        // A node that bootstraps with others does not give way, so this one must not let it go first.
-        marker.Await(answers.Where(static answer => answer is { MayHaveData: true, State: not SeedState.Empty })
-            .Select(static answer => answer.Node));
-        return answers;
-    }
-
-    void ISeedNetwork.Publish(ClusterInfo own)
-    {
-        // Of two replicas that would each bootstrap alone, the marker lets one go first.
-        if (own.InitialVoters is not [_])
-        {
-            marker.Publish(own);
-        }
-    }
-
-    string? ISeedNetwork.FindCaller(IReadOnlyCollection<ReplicaAddress> expected) => _callers.Ids
-        .Except(expected.Select(static replica => replica.Id)).Select(static id => $"replica {id}").FirstOrDefault();
-
-    /// <summary>Dedicated seed nodes host no replica, so the other members are asked too.</summary>
-    private async Task<SeedAnswer[]> AskAllAsync(CancellationToken cancellation)
-    {
-        var knowsMembers = !_cluster.State.Members.IsEmpty;
-        var answers = await Task.WhenAll(seeds.Concat(OtherMembers).Select(async node =>
-            await AskAsync(node, cancellation).ConfigureAwait(false) with { IsSeed = seeds.Contains(node) }))
-            .ConfigureAwait(false);
+        var knowsMembers = !Cluster.State.Members.IsEmpty;
+        var answers = await AskEachAsync(seeds.Concat(OtherMembers), cancellation).ConfigureAwait(false);
         if (knowsMembers || !Array.Exists(answers, static answer => answer.State == SeedState.NoReplica)
             || _roundsWithoutMembers++ >= MembershipRounds)
         {
             return answers;
         }
 
-        var unknown = new SeedAnswer(_cluster.SelfAddress, SeedState.Starting)
+        var unknown = new SeedAnswer(Cluster.SelfAddress, SeedState.Starting)
         {
             IsSeed = false,
             Detail = "the members of Akka.Cluster are not known yet",
@@ -201,62 +77,46 @@ internal sealed class SeedSearch(ActorSystem system, ReplicaId self, ImmutableAr
         return [.. answers, unknown];
     }
 
-    public async Task<SeedAnswer> AskAsync(Address node, CancellationToken cancellation)
+    public async Task<SearchResult> FindClusterAsync(Func<ClusterInfo, bool> prefers, CancellationToken cancellation) =>
+        SeedAnswer.ResultOf(await AskEachAsync(seeds, cancellation).ConfigureAwait(false));
+
+    public async Task<SearchResult> WaitForClusterAsync(bool isFirst, CancellationToken cancellation)
     {
-        try
+        await Task.Delay(isFirst ? TimeSpan.Zero : BootstrapSearch.Round, cancellation).ConfigureAwait(false);
+        return SeedAnswer.ResultOf(await AskAsync(cancellation).ConfigureAwait(false));
+    }
+
+    public Task<SeedAnswer> ProbeAsync(Address node, IdClaim? claim, CancellationToken cancellation) =>
+        _questions.AskAsync(node, claim, cancellation);
+
+    public void Publish(ClusterInfo? own)
+    {
+        if (own is null)
         {
-            for (var round = 0; !await IsConnectedAsync(node, cancellation).ConfigureAwait(false); round++)
-            {
-                var port = await PortProbe.ConnectAsync(node).ConfigureAwait(false);
-                if (port != SocketError.Success || round > GatedRounds)
-                {
-                    return Unreachable(node, port);
-                }
-
-                // The node listens, so Akka.Remote may have dropped the question because of an earlier failure.
-                await Task.Delay(BootstrapSearch.Round, cancellation).ConfigureAwait(false);
-            }
-
-            return await AskReplicaAsync(node, cancellation).ConfigureAwait(false);
+            marker.Clear();
         }
-        catch (AskTimeoutException)
+        else if (own.InitialVoters is not [_])
         {
-            return Unreachable(node, await PortProbe.ConnectAsync(node).ConfigureAwait(false));
+            // Of two replicas that would each bootstrap alone, the marker lets one go first.
+            marker.Publish(own);
         }
     }
 
-    private static SeedAnswer Unreachable(Address node, SocketError port) =>
-        new(node, port == SocketError.ConnectionRefused ? SeedState.Down : SeedState.Silent);
+    public void Await(IEnumerable<Address> nodes) => marker.Await(nodes);
 
-    /// <summary>A missing actor and a failed connection look alike, so this asks an actor that always exists.</summary>
-    private async Task<bool> IsConnectedAsync(Address node, CancellationToken cancellation) =>
-        await system.ActorSelection($"{node}/user").Ask<object>(new Identify(null), s_askTimeout, cancellation)
-            .ConfigureAwait(false) is ActorIdentity { Subject: not null };
-
-    private async Task<SeedAnswer> AskReplicaAsync(Address node, CancellationToken cancellation)
+    public Task EndSearchAsync()
     {
-        var roster = await RosterLookup.FindAsync(system, node, s_askTimeout, cancellation).ConfigureAwait(false);
-        if (roster is null)
-        {
-            return await marker.AskAsync(system, node, s_askTimeout, cancellation).ConfigureAwait(false);
-        }
-
-        var info = await RosterLookup.DescribeAsync(roster, s_askTimeout, cancellation).ConfigureAwait(false);
-        return SeedAnswer.Of(node, info);
+        marker.Set();
+        return Task.CompletedTask;
     }
 
-    private void Inform(string line) => Report(LogLevel.InfoLevel, line);
+    public string? FindCaller(IReadOnlyCollection<ReplicaAddress> expected) => _callers.Ids
+        .Except(expected.Select(static replica => replica.Id)).Order().Select(static id => $"replica {id}")
+        .FirstOrDefault();
 
-    private void Warn(string line) => Report(LogLevel.WarningLevel, line);
-
-    private void Report(LogLevel level, string line)
-    {
-        if (line != _reported)
-        {
-            _reported = line;
-            _log.Log(level, null, line);
-        }
-    }
+    private Task<SeedAnswer[]> AskEachAsync(IEnumerable<Address> nodes, CancellationToken cancellation) =>
+        Task.WhenAll(nodes.Select(async node =>
+            await ProbeAsync(node, null, cancellation).ConfigureAwait(false) with { IsSeed = seeds.Contains(node) }));
 
     /// <summary>Receives the messages that replicas send to this one before it has started.</summary>
     private sealed class Callers(IActorRefProvider provider) : MinimalActorRef

@@ -1,12 +1,16 @@
 using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Security;
+using Paxi.Core.Commands;
 using Paxi.Remoting.Configuration;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>The messages about seed nodes that servers and embedded replicas share.</summary>
+/// <summary>The messages of a start that servers and embedded replicas share.</summary>
 internal static class StartAdvice
 {
     public const string TooFewSeeds = $"paxi.{StartSettings.InitialVotersKey} or the quorums need several voters, "
@@ -17,11 +21,25 @@ internal static class StartAdvice
         $"the initial voters would be {string.Join(", ", voters)}. List enough nodes of each zone in "
         + $"{NodeFile.SeedsKey}, and set {StartSettings.Together}";
 
-    /// <summary>A warning for each start at which a move would not wait for the other voters.</summary>
-    public static string? ForUncheckedMove(Config settings) => settings.GetBoolean(StartSettings.OriginalIsGoneKey)
-        ? $"{StartSettings.OriginalIsGoneKey} is on, so a copy of this data directory could vote beside its original. "
-            + "Turn it off once the replica serves."
-        : null;
+    /// <param name="caller">Describes a replica that has tried to reach this empty one.</param>
+    public static string ForCaller(ReplicaId self, string caller, StartTerms terms) =>
+        $"{self} has no data, but {caller} takes it for a member of a running cluster. Check that its volume is "
+        + $"mounted. To join that cluster again, {terms.HowToJoin}";
+
+    /// <summary>The warnings of each start.</summary>
+    /// <param name="replicas">Those in this process, with the addresses at which they serve.</param>
+    /// <param name="akka">The configuration of Akka.</param>
+    public static IEnumerable<string> ForSettings(
+        PaxiSettings settings, IReadOnlyList<ReplicaAddress> replicas, Config akka) => new[]
+    {
+        Exposure.Warning(settings, replicas, akka),
+        settings.Section.GetBoolean(StartSettings.OriginalIsGoneKey)
+            ? $"{StartSettings.OriginalIsGoneKey} is on, so a copy of this data directory could vote beside its "
+                + "original. Turn it off once the replica serves."
+            : null,
+        ClockFloor.PrecisionWarning(
+            StoreBodies.RevisionFloorSetting, settings.Section.GetLong(StoreBodies.RevisionFloorSetting)),
+    }.OfType<string>();
 
     /// <summary>A warning for a first start if the node's address looks less stable than those of its seeds.</summary>
     public static string? ForAddress(ReplicaId self, Address own, IEnumerable<string> seedHosts) =>

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Hosting;
 
-/// <summary>How a replica with seed nodes finds its voters.</summary>
+/// <summary>How a replica finds its voters.</summary>
 internal enum StartStep
 {
     /// <summary>Its own settings describe the whole cluster, so the seed nodes do not apply.</summary>
@@ -29,9 +29,8 @@ internal enum StartStep
 }
 
 /// <summary>
-/// The table of start-up decisions for servers and embedded replicas that have seed nodes and list no other replica.
-/// <see cref="BootstrapRule"/> continues it with the answers of other nodes. Whether the replica may then vote is up to
-/// <see cref="Replicas.Startup"/>, as it is with a list of replicas.
+/// The table of start-up decisions for every server and embedded replica. <see cref="BootstrapRule"/> continues it with
+/// the answers of other nodes. Whether the replica may then vote is up to <see cref="Replicas.Startup"/>.
 /// </summary>
 /// <param name="AsksForVote">Whether the replica asks for a vote if it has none.</param>
 /// <param name="AnnouncesMove">Whether a new address is a move that all voters must record (PendingMove.cs).</param>
@@ -42,6 +41,11 @@ internal sealed record StartDecision(StartStep Step, bool AsksForVote = false, b
 
     public static StartDecision Of(StartFacts facts)
     {
+        if (facts.ListsCluster)
+        {
+            return new StartDecision(StartStep.FromList, facts.IsJoinRequested);
+        }
+
         if (facts.Journal == JournalState.Empty)
         {
             var first = WithoutData(facts);
@@ -49,10 +53,9 @@ internal sealed record StartDecision(StartStep Step, bool AsksForVote = false, b
         }
 
         var step = WithData(facts);
-        var followsSeeds = !facts.ListsItself || facts.Saved == SavedSettings.Joined
+        var followsSeeds = !facts.ListsItself || facts.NeedsSeveralVoters || facts.Saved == SavedSettings.Joined
             || step == StartStep.RestartInheriting;
-        var mayHaveJoined = facts.IsServer ? step == StartStep.RestartInheriting : followsSeeds;
-        var mayAsk = mayHaveJoined && facts.Journal switch
+        var mayAsk = followsSeeds && facts.Journal switch
         {
             JournalState.Joining => true,
 
@@ -98,12 +101,13 @@ internal sealed record StartDecision(StartStep Step, bool AsksForVote = false, b
     {
         { IsServer: false } => StartStep.Restart,
         { Saved: SavedSettings.Joined } => StartStep.RestartInheriting,
-
-        // The address of --join cannot lead to another voter of this cluster, so it is only checked.
-        { Journal: JournalState.OnlyVoter, IsJoinRequested: true } => StartStep.FromList,
         { Journal: JournalState.OnlyVoter } => StartStep.Restart,
         { IsJoinRequested: true } => StartStep.RestartInheriting,
         { Saved: SavedSettings.Lost, HasOtherSeeds: true } => StartStep.RestartInheriting,
+
+        // Nodes that have bootstrapped together are equal, so each takes the settings that must be equal from a peer.
+        { Saved: SavedSettings.Own, NeedsSeveralVoters: true, HasOtherSeeds: true, ListsItself: false } =>
+            StartStep.RestartInheriting,
 
         // If the first seed node has bootstrapped alone, only its file needs to have the cluster's settings.
         { Saved: SavedSettings.None, ListsItself: false, IsFirstSeed: false, NeedsSeveralVoters: false } =>

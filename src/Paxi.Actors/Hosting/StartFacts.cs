@@ -53,7 +53,7 @@ internal enum BootstrapPermission
     /// <summary><c>bootstrap = off</c></summary>
     Forbidden,
 
-    /// <summary>With <c>--bootstrap on</c>, the operator states that this is the first start.</summary>
+    /// <summary>With <c>--bootstrap on</c>, a first seed node does not wait for nodes that give no answer.</summary>
     Requested,
 }
 
@@ -62,6 +62,9 @@ internal sealed record StartFacts
 {
     /// <summary>Only a server inherits settings from its cluster.</summary>
     public bool IsServer { get; init; }
+
+    /// <summary>Whether <c>paxi.address</c> describes the cluster, so that seed nodes do not apply.</summary>
+    public bool ListsCluster { get; init; }
 
     /// <summary>Whether <c>paxi.address</c> lists this replica. Otherwise it is empty.</summary>
     public bool ListsItself { get; init; }

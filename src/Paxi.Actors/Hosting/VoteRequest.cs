@@ -1,37 +1,28 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>
-/// Asks the voters of a running cluster to add this replica, for <c>paxi server --join</c> and for embedded replicas.
-/// They apply their rules and permissions, and add it when it has caught up.
-/// </summary>
+/// <summary>Asks the voters to add this replica. They apply their rules, and add it when it has caught up.</summary>
 /// <param name="system">The actor system in which the replica runs.</param>
 /// <param name="epoch">The newest epoch that the replica knows.</param>
-internal sealed class VoteRequest(ActorSystem system, PaxiSettings settings, ReplicaId self, Func<Epoch> epoch)
+/// <param name="peers">The addresses to ask, which are read again for each attempt.</param>
+internal sealed class VoteRequest(
+    ActorSystem system, PaxiSettings settings, ReplicaId self, Func<Epoch> epoch, Func<IEnumerable<Address>> peers)
 {
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
-
-    /// <summary>The replicas without a vote in <c>join-with</c>, or else among those listed in this zone.</summary>
-    public static IEnumerable<ReplicaId> NewcomersOf(PaxiSettings settings, ReplicaId self, Epoch epoch)
-    {
-        var together = IdSettings.ReadJoinWith(settings.Section);
-        var candidates = together.IsEmpty ? settings.Ids.Where(id => id.Zone == self.Zone) : together.Add(self);
-        return candidates.Except(epoch.Voters).Order();
-    }
 
     /// <summary>The epoch of the replica at an address; null if it does not answer soon.</summary>
     public static Task<EpochView?> AskEpochAsync(ActorSystem system, Address address, CancellationToken cancellation) =>
         AskAsync<EpochView>(system, address, EpochRequest.Instance, s_askTimeout, cancellation);
 
     /// <summary>Waits until another voter may be stopped. In a chain, that is some seconds after the change.</summary>
-    public static async Task UntilVotingAsync(ReplicaId self, Func<Epoch> epoch, CancellationToken cancellation)
+    public async Task UntilVotingAsync(CancellationToken cancellation)
     {
         while (!HasVote(epoch(), self) || !epoch().Involves(self))
         {
@@ -40,54 +31,47 @@ internal sealed class VoteRequest(ActorSystem system, PaxiSettings settings, Rep
     }
 
     /// <summary>
-    /// Whether a replica whose journal gives it a vote was removed while it was stopped. Waits until a peer answers,
-    /// and until the replica has learned of its removal.
+    /// Whether a replica whose journal gives it a vote was removed while it was stopped. Waits until the replica has
+    /// learned of its removal, or a majority confirms its vote. Fewer voters may have been removed together with it.
     /// </summary>
-    public async Task<bool> WasRemovedAsync(Func<IEnumerable<Address>> voters, CancellationToken cancellation)
+    public async Task<bool> WasRemovedAsync(CancellationToken cancellation)
     {
-        var stored = epoch().Number;
-        while (voters().Except([settings.Find(self).Remote]).ToArray() is [_, ..] peers)
+        for (var own = epoch(); EpochJournal.HasLastingVote(own, self); own = epoch())
         {
-            var answers = await Task.WhenAll(peers.Select(peer => AskEpochAsync(system, peer, cancellation)))
+            var answers = await Task.WhenAll(peers().Select(peer => AskEpochAsync(system, peer, cancellation)))
                 .ConfigureAwait(false);
-            if (answers.OfType<EpochView>().MaxBy(static view => view.Number) is { } newest && newest.Number >= stored)
+            var current = answers.OfType<EpochView>().Where(view => view.Number >= own.Number).ToList();
+            var isListed = current.TrueForAll(view => view.ToEpoch().Members.Contains(self));
+            if (isListed && 2 * (current.Count + 1) > own.Voters.Length)
             {
-                var isRemoved = !newest.ToEpoch().Members.Contains(self);
-                if (!isRemoved || epoch().Number >= newest.Number)
-                {
-                    return isRemoved;
-                }
+                return false;
             }
 
             await Task.Delay(s_pause, cancellation).ConfigureAwait(false);
         }
 
-        return false;
+        return true;
     }
 
-    /// <summary>Asks one voter after the other until the replica votes.</summary>
+    /// <summary>Asks one voter after the other until the replica votes, or has gained and lost its vote.</summary>
     /// <param name="newcomers">The replicas that become voters together, including this one.</param>
-    /// <param name="voters">The addresses to ask. Both lists are read again for each attempt.</param>
-    /// <param name="refused">Called with the reason of a refusal, unless the last one had the same.</param>
+    /// <param name="refused">Gets each new reason of a refusal, and whether only another change is running.</param>
     public async Task RunAsync(
-        Func<ReplicaId[]> newcomers, Func<IEnumerable<Address>> voters, Action<string> refused,
-        CancellationToken cancellation)
+        Func<ReplicaId[]> newcomers, Task lost, Action<string, bool> refused, CancellationToken cancellation)
     {
         var lastError = "";
-        for (var turn = 0; !HasVote(epoch(), self); turn++)
+        for (var turn = 0; !HasVote(epoch(), self) && !lost.IsCompleted; turn++)
         {
-            var answer = voters().ToArray() is [_, ..] known
+            var answer = peers().ToArray() is [_, ..] known
                 ? await AddAsync(known[turn % known.Length], newcomers(), cancellation).ConfigureAwait(false)
                 : null;
             if (answer is { Error: { } error } && error != lastError && !IsAddedDespite(answer))
             {
-                refused(lastError = error);
+                refused(lastError = error, answer.IsBusy);
             }
 
             await Task.Delay(s_pause, cancellation).ConfigureAwait(false);
         }
-
-        await UntilVotingAsync(self, epoch, cancellation).ConfigureAwait(false);
     }
 
     private static bool HasVote(Epoch epoch, ReplicaId id) => !epoch.IsJoint && epoch.Voters.Contains(id);

@@ -79,20 +79,6 @@ internal static class EpochJournal
     /// <exception cref="JournalException">The record cannot be read.</exception>
     public static Epoch? Find(IJournalStore store) => Find(store, EpochKey);
 
-    /// <summary>The cluster ID of the stored epoch; 0 if there is none.</summary>
-    internal static ulong ClusterIdIn(IJournalStore store)
-    {
-        try
-        {
-            return Find(store)?.Identity?.Id ?? 0;
-        }
-        catch (JournalException)
-        {
-            // The replica reads the same record, and reports the damage.
-            return 0;
-        }
-    }
-
     /// <summary>
     /// An epoch in which this replica voted with a journal that it has lost; null when it knows of none.
     /// </summary>

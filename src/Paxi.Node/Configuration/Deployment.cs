@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
@@ -8,18 +7,18 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Node.Common;
-using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Node.Configuration;
 
 /// <summary>A cluster's settings, validated before startup and resolved to a protocol and its quorums.</summary>
 internal sealed class Deployment
 {
-    private Deployment(PaxiSettings settings, IProtocol protocol, QuorumSystem quorums)
+    private Deployment(PaxiSettings settings, IProtocol protocol, QuorumSystem quorums, StartPlan start)
     {
         Settings = settings;
         Protocol = protocol;
         Quorums = quorums;
+        Start = start;
     }
 
     public PaxiSettings Settings { get; }
@@ -28,8 +27,7 @@ internal sealed class Deployment
 
     public QuorumSystem Quorums { get; }
 
-    /// <summary>Null unless the node starts from seed nodes, and its settings may list only itself.</summary>
-    public StartPlan? Start { get; private init; }
+    public StartPlan Start { get; }
 
     /// <summary>The regions of <c>paxi up --regions</c>; null when no round trips are emulated.</summary>
     public Regions? Regions { get; private init; }
@@ -42,40 +40,27 @@ internal sealed class Deployment
     /// <summary>Builds the quorums from the given voters instead of the configured replicas.</summary>
     /// <inheritdoc cref="Of(PaxiSettings)"/>
     public static Deployment Of(PaxiSettings settings, ImmutableArray<ReplicaId> voters) =>
-        Of(settings, voters, settings.Section);
+        Of(settings, StartPlan.FromList(voters));
 
-    /// <summary>Ignores the configured grid, for replicas whose stored placement determines the quorums.</summary>
     /// <inheritdoc cref="Of(PaxiSettings)"/>
-    public static Deployment IgnoringGrid(PaxiSettings settings) =>
-        Of(settings, settings.Ids, ConfiguredPlacement.WithoutGrid(settings.Section));
-
-    /// <summary>Builds the quorums from the voters of a node that has seed nodes.</summary>
-    /// <inheritdoc cref="Of(PaxiSettings)"/>
-    public static Deployment Of(PaxiSettings settings, StartPlan start) =>
-        Of(settings, start.Voters, settings.Section, start);
+    public static Deployment Of(PaxiSettings settings, StartPlan start)
+    {
+        SystemConfiguration.Check(settings);
+        var protocol = ProtocolOf(settings);
+        var quorums = start.CreateQuorums(protocol, settings, start.Voters[0], () => ReplicaHost.CreateStore(settings));
+        var deployment = new Deployment(settings, protocol, quorums, start);
+        Checked(settings.Source, () =>
+        {
+            RequireProtocols(settings.Section.GetValue("protocol").GetObject()?.Items.Keys ?? Enumerable.Empty<string>());
+            return deployment.Client(settings.Ids);
+        });
+        return deployment;
+    }
 
     /// <exception cref="ConfigurationException">The algorithm is unknown.</exception>
     public static IProtocol ProtocolOf(PaxiSettings settings) => Checked(
         settings.Overrides.Algorithm is null ? settings.Source : "--algorithm",
         () => KnownProtocols.Find(settings.Algorithm));
-
-    private static Deployment Of(
-        PaxiSettings settings, ImmutableArray<ReplicaId> voters, Config quorumSettings, StartPlan? start = null)
-    {
-        SystemConfiguration.Check(settings);
-        var protocol = ProtocolOf(settings);
-        var quorums = Checked(settings.Source, () =>
-            start?.CreateQuorums(protocol, quorumSettings) ?? protocol.CreateQuorums(voters, quorumSettings));
-        var deployment = new Deployment(settings, protocol, quorums) { Start = start };
-        Checked(settings.Source, () =>
-        {
-            RequireProtocols(settings.Section.GetValue("protocol").GetObject()?.Items.Keys ?? Enumerable.Empty<string>());
-            ProtocolCheck.Run(protocol, voters[0], quorums, settings.Section, deployment.StateMachine);
-            deployment.Client(settings.Ids);
-            return 0;
-        });
-        return deployment;
-    }
 
     /// <summary>
     /// Checks the settings of a client. If this program lacks the protocol, only the client's own settings are checked.
@@ -98,14 +83,13 @@ internal sealed class Deployment
     public Deployment In(Regions? regions)
     {
         regions?.Check(Settings);
-        return new Deployment(Settings, Protocol, Quorums) { Regions = regions };
+        return new Deployment(Settings, Protocol, Quorums, Start) { Regions = regions };
     }
 
-    /// <exception cref="ConfigurationException">The voters cannot satisfy a placement rule.</exception>
-    public void CheckForBootstrap() =>
-        Checked(Settings.Source, () => ConfiguredPlacement.ForBootstrap(Protocol, Quorums.Members, Settings.Section));
+    /// <param name="start">Another plan for the same voters.</param>
+    public Deployment With(StartPlan start) => new(Settings, Protocol, Quorums, start) { Regions = Regions };
 
-    public IStateMachine StateMachine() => new KeyValueStore(Settings.Section.GetInt("store.max-versions"));
+    public IStateMachine StateMachine() => ReplicaHost.CreateStore(Settings);
 
     /// <param name="replicas">The replicas that the client may use, starting with the preferred one.</param>
     public ClientSettings Client(ImmutableArray<ReplicaId> replicas) =>

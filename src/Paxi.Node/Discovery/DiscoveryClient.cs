@@ -59,6 +59,9 @@ internal sealed class DiscoveryClient(
     /// <summary>Any other answer is used only if no address gives such a one in time.</summary>
     public Func<ClusterInfo, bool> Prefers { get; init; } = static _ => true;
 
+    /// <summary>Sent before each request over Akka.Remote; null for none.</summary>
+    public IdClaim? Claim { get; init; }
+
     /// <summary>The credentials of the requests. A client continues with the same ones.</summary>
     public MachineSettings Own => own;
 
@@ -349,8 +352,7 @@ internal sealed class DiscoveryClient(
         })).Value;
 
     /// <summary>Null when no replica is found.</summary>
-    private static async Task<Answer?> ByRemotingAsync(
-        ActorSystem system, Contact there, CancellationToken cancellation)
+    private async Task<Answer?> ByRemotingAsync(ActorSystem system, Contact there, CancellationToken cancellation)
     {
         var route = ContactRoutes.Of(system).To(there.Remote);
         try
@@ -364,7 +366,7 @@ internal sealed class DiscoveryClient(
             }
 
             var isEmbedded = RosterLookup.IsEmbedded(roster);
-            return await RosterLookup.DescribeAsync(roster, AskTimeout, cancellation) switch
+            return await NodeQuestions.DescribeAsync(roster, Claim, AskTimeout, cancellation) switch
             {
                 var early when !hasReplica && !isEmbedded => Starting with { BeforeStart = early },
                 null => NotANode,

@@ -6,9 +6,7 @@ using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
-using Paxi.Core.Commands;
 using Paxi.Node.Configuration;
-using Paxi.Shared;
 
 namespace Paxi.Node.Hosting;
 
@@ -30,7 +28,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             : $"{replicas.Count} replicas in {zones} {(zones == 1 ? "zone" : "zones")}";
         var journal = _settings.Journal == JournalKind.Memory
             ? "journal in memory: NOTHING SURVIVES THIS PROCESS"
-            : $"journal in {(IsSingle ? NodeStores.DirectoryOf(_settings, replicas[0]) : _settings.DataDirectory)}";
+            : $"journal in {(IsSingle ? ReplicaHost.DirectoryOf(_settings, replicas[0].Id) : _settings.DataDirectory)}";
         var quorums = deployment.Protocol.Promises switch
         {
             { PlacementRules: true } when HasPlacement(journalStore) => "quorums by key prefix; see paxi placement",
@@ -59,25 +57,10 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             }
         }
 
-        foreach (var warning in _settings.Warnings.Concat(FixedAkkaSettings.WarningsFor(_settings)))
+        foreach (var warning in _settings.Warnings.Concat(FixedAkkaSettings.WarningsFor(_settings))
+            .Concat(StartAdvice.ForSettings(_settings, replicas, _settings.Akka)))
         {
             output.Warning(warning);
-        }
-
-        if (Exposure.Warning(_settings, replicas, _settings.Akka) is { } exposed)
-        {
-            output.Warning(exposed);
-        }
-
-        if (StartAdvice.ForUncheckedMove(_settings.Section) is { } risk)
-        {
-            output.Warning(risk);
-        }
-
-        var floor = _settings.Section.GetLong(StoreBodies.RevisionFloorSetting);
-        if (ClockFloor.PrecisionWarning(StoreBodies.RevisionFloorSetting, floor) is { } imprecise)
-        {
-            output.Warning(imprecise);
         }
     }
 

@@ -1,15 +1,16 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Membership;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Stamps;
 using Paxi.Node.Configuration;
-using Paxi.Node.Discovery;
-using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Node.Hosting;
 
@@ -17,78 +18,100 @@ namespace Paxi.Node.Hosting;
 /// The value of <c>--join</c> for a node that has a configuration file. An empty replica needs an answer from there.
 /// Once the journal holds an epoch it is only a hint, because the others may be waiting for this replica's vote.
 /// </summary>
-internal sealed class JoinTarget
+/// <param name="Contacts">Replicas that are asked for the address of their actor system.</param>
+/// <param name="Address">That address, if the user gave it. It works with replicas that provide no description.</param>
+internal sealed record JoinTarget(ImmutableArray<Contact> Contacts, Address? Address = null)
 {
-    private readonly Address? _address;
-    private readonly ImmutableArray<Contact> _contacts;
+    /// <summary>Allows for busy replicas and for opening a new connection.</summary>
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(15);
 
-    /// <summary>The actor system of a replica of any version.</summary>
-    public JoinTarget(Address address) => _address = address;
+    public static JoinTarget Of(Address address) => new([ContactOf(address)], address);
 
-    /// <summary>Replicas that are asked for the address of their actor system.</summary>
-    public JoinTarget(ImmutableArray<Contact> contacts) => _contacts = contacts;
-
-    public ImmutableArray<Contact> Contacts => _address is null ? _contacts : [ContactOf(_address)];
-
-    /// <summary>The line for a node whose <c>--join</c> leads to another cluster than that of its journal.</summary>
-    public static string OtherCluster(string source, string option = "--join") =>
-        $"{source} is not the cluster that this journal belongs to, so {option} is ignored. To join that cluster, "
-        + "stop this replica and move its data directory aside.";
-
+    /// <summary>Adds the contact to the plan of a replica whose file lists the cluster.</summary>
     /// <exception cref="ConfigurationException">The address is wrong, or an empty replica gets no answer.</exception>
     /// <exception cref="JournalException">The journal cannot be opened.</exception>
-    public async Task<JoinPlan> ArriveAsync(
-        Deployment deployment, ReplicaAddress self, NodeConsole output, CancellationToken cancellation)
+    public async Task<StartPlan> CompleteAsync(
+        StartPlan plan, Deployment deployment, ReplicaAddress self, StartPlanner planner, IStartNetwork network,
+        CancellationToken cancellation)
     {
         var settings = deployment.Settings;
-        if (_address is not null)
+        RequireProtocol(Address, self);
+        if (plan.JoinWith.IsEmpty)
         {
-            CheckProtocol(_address, self);
+            // The new replicas of a zone get their votes together.
+            plan = plan with { JoinWith = [.. settings.Ids.Where(id => id.Zone == self.Id.Zone)] };
         }
 
-        var own = MachineSettings.Of(settings);
         var (stored, original) = NodeStores.Read(
             deployment, self, joins: true, store => (Epoch.StoredIn(store), FindOriginal(store, self)));
-        if (stored is null)
+        if (stored is not null)
         {
-            var info = _address is null ? (await JoiningNode.AskAsync(_contacts, own, cancellation)).ClusterInfo : null;
-            var seed = _address ?? AddressOf(info!);
-            CheckProtocol(seed, self);
-            var (discovered, cluster) = await Joining.AskEpochAsync(settings, self, seed, cancellation);
-            await JoinAccessCheck.RunAsync(settings, "--join", [ContactOf(seed)], cancellation);
-            if (discovered.Members.Contains(self.Id))
-            {
-                await RequireFreeIdAsync(self, own, info, cancellation);
-            }
-
-            return new JoinPlan(discovered, [seed], Newcomers(settings, self, discovered)) { Cluster = cluster };
+            await planner.TakenId.RunAsync(original, stored.Identity?.Id ?? 0, refusesUnknown: false, cancellation);
+            var hint = Address ?? AddressOf(await planner.FindOwnClusterAsync(stored, cancellation));
+            return plan with { Contacts = hint?.Protocol == self.Remote.Protocol ? [hint] : [] };
         }
 
-        await new TakenIdCheck(self, own, "--id", JoiningNode.RestartTimeout)
-            .RunAsync(original, stored.Identity?.Id ?? 0, refusesUnknown: false, cancellation);
+        var info = Address is null ? (await network.WaitForClusterAsync(isFirst: true, cancellation)).Cluster : null;
+        var seed = Address ?? AddressOf(info)!;
+        RequireProtocol(seed, self);
+        var (epoch, cluster) = await AskEpochAsync(settings, self, seed, cancellation);
+        await JoinAccessCheck.RunAsync(settings, "--join", [ContactOf(seed)], cancellation);
+        if (epoch.Members.Contains(self.Id))
+        {
+            // Not every replica describes its cluster to this client. ReplicaHost then makes the check.
+            info ??= (await network.FindClusterAsync(static _ => true, cancellation)).Cluster;
+            await planner.TakenId.RunAsync(
+                info?.Find(self.Id)?.Remote, info?.Deployment ?? 0, refusesUnknown: false, cancellation);
+        }
 
-        // A joint epoch may be rolled back, so a new voter plans from the old voters and asks for its vote again.
-        var epoch = stored.IsJoint ? new Epoch(stored.Number - 1, stored.Before) : stored;
-        var hint = _address ?? await TryAskAsync(settings, stored, output, cancellation);
-        ImmutableArray<Address> seeds = hint?.Protocol == self.Remote.Protocol ? [hint] : [];
-        return new JoinPlan(epoch, seeds, Newcomers(settings, self, epoch)) { IsHint = true };
+        return plan with { Reported = epoch, ClusterId = cluster, Contacts = [seed] };
+    }
+
+    /// <summary>The epoch that a running replica knows, and its cluster ID or 0.</summary>
+    private static async Task<(Epoch Epoch, ulong Cluster)> AskEpochAsync(
+        PaxiSettings settings, ReplicaAddress self, Address join, CancellationToken cancellation)
+    {
+        var config = AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, self.Remote.Host.Trim('[', ']')));
+        using var system = ActorSystem.Create(ActorNames.JoinSystem, SystemConfiguration.Setup(settings, config));
+        try
+        {
+            for (var clock = Stopwatch.StartNew(); clock.Elapsed < s_maxWait;)
+            {
+                if (await VoteRequest.AskEpochAsync(system, join, cancellation) is { } view)
+                {
+                    return (view.ToEpoch(), NodeIdentity.ReportedBy(system, join));
+                }
+
+                if (SocketTransport.FindObstacle(system) is { } obstacle)
+                {
+                    throw new ConfigurationException($"--join {join}: {obstacle}");
+                }
+            }
+        }
+        finally
+        {
+            await system.Terminate();
+        }
+
+        throw new ConfigurationException(
+            $"--join {join}: no replica answers there within {s_maxWait.TotalSeconds:0} s");
     }
 
     /// <summary>The address from which the journal was moved or copied; null if it has not changed.</summary>
-    private static ReplicaAddress? FindOriginal(IJournalStore store, ReplicaAddress self)
+    private static Address? FindOriginal(IJournalStore store, ReplicaAddress self)
     {
         // Nothing is committed, so this start leaves no trace in the journal.
         using var journal = new TrackedJournal(store);
         journal.Start(nonce: 0, self.Remote.HostPort(), mayHaveMoved: true);
         return journal.MovedFrom is { } before && Address.TryParse($"{self.Remote.Protocol}://{before}", out var remote)
             && remote.Port is not null
-                ? self with { Remote = remote }
+                ? remote
                 : null;
     }
 
-    private static void CheckProtocol(Address join, ReplicaAddress self)
+    private static void RequireProtocol(Address? join, ReplicaAddress self)
     {
-        if (join.Protocol != self.Remote.Protocol)
+        if (join is not null && join.Protocol != self.Remote.Protocol)
         {
             throw new ConfigurationException(
                 $"--join {join}: it must begin with {self.Remote.Protocol}://, as this replica's address does");
@@ -98,52 +121,5 @@ internal sealed class JoinTarget
     private static Contact ContactOf(Address node) =>
         new($"{node.Protocol}://{node.System}@", node.Host, node.Port!.Value);
 
-    private static Address AddressOf(ClusterInfo info) => info.Find(info.From)!.Remote;
-
-    /// <summary>The new replicas of a zone get their votes together.</summary>
-    private static ImmutableArray<ReplicaId> Newcomers(PaxiSettings settings, ReplicaAddress self, Epoch epoch) =>
-        [.. VoteRequest.NewcomersOf(settings, self.Id, epoch)];
-
-    /// <param name="cluster">Null if it has not been fetched yet.</param>
-    private async Task RequireFreeIdAsync(
-        ReplicaAddress self, MachineSettings own, ClusterInfo? cluster, CancellationToken cancellation)
-    {
-        var timeout = JoiningNode.RestartTimeout;
-        try
-        {
-            var client = new DiscoveryClient("--join", Contacts, timeout, own);
-            cluster ??= (await client.AskAsync(cancellation)).ClusterInfo;
-        }
-        catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
-        {
-            // Not every release reports the addresses. A running voter keeps its vote anyway (VoterReplacement.cs).
-            return;
-        }
-
-        await new TakenIdCheck(self, own, "--id", timeout).RunAsync(cluster, refusesUnknown: false, cancellation);
-    }
-
-    /// <summary>Null if no replica of the journal's cluster answers soon.</summary>
-    private async Task<Address?> TryAskAsync(
-        PaxiSettings settings, Epoch stored, NodeConsole output, CancellationToken cancellation)
-    {
-        try
-        {
-            var inquiry = new DiscoveryClient(
-                "--join", _contacts, JoiningNode.RestartTimeout, MachineSettings.Of(settings));
-            var (answer, source) = await inquiry.AskAsync(cancellation);
-            if (answer.Deployment == 0 || stored.Identity is null || answer.Deployment == stored.Identity.Id)
-            {
-                return AddressOf(answer);
-            }
-
-            output.Line(OtherCluster(source));
-        }
-        catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
-        {
-            output.Line($"{fault.Message}; starting from the journal, which has {stored}");
-        }
-
-        return null;
-    }
+    private static Address? AddressOf(ClusterInfo? info) => info?.Find(info.From)!.Remote;
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Paxi.Actors;
+using Paxi.Actors.Hosting;
 
 namespace Paxi.Node.Hosting;
 
@@ -31,6 +32,8 @@ public abstract class NodeConsole
 
     internal void Warning(ReplicaId replica, string text) =>
         Write(LogLine.Now(LineKind.Warning, $"{replica} {LogLine.WarningLabel}{text}"));
+
+    internal StartLog ForStart() => new(Line, Warning) { Highlight = Highlight };
 
     /// <summary>Passes on only the text. A console that shows times and levels overrides this.</summary>
     internal virtual void Write(LogLine line)

@@ -1,12 +1,15 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Sessions;
 using Paxi.Actors.Wire;
 using Paxi.Node.Configuration;
 using Paxi.Node.HttpCommon;
+using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Transport.Admission;
 
 namespace Paxi.Node.Hosting;
@@ -30,30 +33,26 @@ public static class NodeHost
         PaxiSettings settings, ReplicaId id, string? joinAddress, NodeConsole output, CancellationToken cancellation)
     {
         var self = settings.Find(id);
-        var join = joinAddress is null ? null : new JoinTarget(PaxiSettings.ParseAddress("--join", joinAddress));
+        var join = joinAddress is null ? null : JoinTarget.Of(PaxiSettings.ParseAddress("--join", joinAddress));
         return await RunReplicaAsync(settings, self, join, output, cancellation);
     }
 
-    internal static Task<int> RunReplicaAsync(
+    internal static async Task<int> RunReplicaAsync(
         PaxiSettings settings, ReplicaAddress self, JoinTarget? join, NodeConsole output,
         CancellationToken cancellation)
     {
-        // With --join, a file that lists replicas inherits no settings.
-        return join is not null && !settings.IsNodeFile
-            ? FromFileAsync(settings)
-            : SeedStart.RunAsync(settings, join?.Contacts ?? [], FromFileAsync, output, cancellation);
-
-        Task<int> FromFileAsync(PaxiSettings file) => RunFromFileAsync(file, self, join, output, cancellation);
+        using var start = new ServerStart(output, cancellation);
+        return await RunAsync(await start.FromFileAsync(settings, self, join), [self], output, cancellation, start);
     }
 
-    private static async Task<int> RunFromFileAsync(
-        PaxiSettings settings, ReplicaAddress self, JoinTarget? join, NodeConsole output,
-        CancellationToken cancellation)
+    /// <inheritdoc cref="ServerStart.FromOptionsAsync"/>
+    internal static async Task<int> RunJoiningAsync(
+        ReplicaAddress self, ImmutableArray<ReplicaId> with, MachineSettings own, ImmutableArray<Contact> contacts,
+        NodeConsole output, CancellationToken cancellation)
     {
-        var deployment = StartingDeployment.Of(settings, [self], joins: join is not null);
-        await PortCheck.CheckAsync(settings, self, output.Warning, cancellation);
-        var arrival = join is null ? null : await join.ArriveAsync(deployment, self, output, cancellation);
-        return await RunAsync(deployment, [self], arrival, output, cancellation);
+        using var start = new ServerStart(output, cancellation);
+        var deployment = await start.FromOptionsAsync(self, with, own, contacts);
+        return await RunAsync(deployment, [self], output, cancellation, start);
     }
 
     /// <summary>Runs all configured replicas in this process, each in its own actor system.</summary>
@@ -61,33 +60,35 @@ public static class NodeHost
     public static Task<int> RunUpAsync(PaxiSettings settings, NodeConsole output, CancellationToken cancellation) =>
         RunUpAsync(settings, regions: null, output, cancellation);
 
-    internal static Task<int> RunUpAsync(
-        PaxiSettings settings, Regions? regions, NodeConsole output, CancellationToken cancellation) =>
-        SeedStart.RunAsync(
-            settings, [], file => RunAllAsync(file, regions, output, cancellation), output, cancellation);
-
-    private static async Task<int> RunAllAsync(
+    internal static async Task<int> RunUpAsync(
         PaxiSettings settings, Regions? regions, NodeConsole output, CancellationToken cancellation)
     {
+        using var start = new ServerStart(output, cancellation);
+        if (await start.ReadSeedsAsync(settings) is not null)
+        {
+            return await RunReplicaAsync(settings, settings.Replicas[0], join: null, output, cancellation);
+        }
+
         var deployment = StartingDeployment.Of(settings, settings.Replicas, joins: false).In(regions);
         PortCheck.Check(settings, settings.Replicas);
-        return await RunAsync(deployment, settings.Replicas, null, output, cancellation, isUp: true);
+        deployment = deployment.With(deployment.Start with { Terms = StartTerms.OfUp });
+        return await RunAsync(deployment, settings.Replicas, output, cancellation, isUp: true);
     }
 
+    /// <param name="hold">Keeps the node's port open until it is disposed of.</param>
     internal static async Task<int> RunAsync(
-        Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, JoinPlan? arrival, NodeConsole console,
-        CancellationToken cancellation, bool isUp = false, PortHold? hold = null)
+        Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, NodeConsole console,
+        CancellationToken cancellation, IDisposable? hold = null, bool isUp = false)
     {
         // Ctrl-C can cancel a subcommand gracefully only after the subcommand has returned its task.
         await Task.Yield();
         await using var output = new QueuedConsole(console);
         using var telemetry = TelemetryExport.Start();
         var clock = Stopwatch.StartNew();
-        var first = arrival?.Epoch;
-        var asksForVote = deployment.Start?.Decision.AsksForVote ?? arrival is not null;
+        var mayLackVote = deployment.Start.MayLackVote;
         RestSecurity.Check(deployment.Settings, replicas);
         deployment.Settings.Tls?.Unusable += output.Warning;
-        var stores = NodeStores.Open(deployment, replicas, joins: first is not null);
+        var stores = NodeStores.Open(deployment, replicas, joins: mayLackVote);
         var announce = new Announcements(deployment, replicas, output);
         announce.Starting(stores[0]);
         var diagnosis = isUp ? new StartDiagnosis(deployment.Settings, output) : null;
@@ -107,7 +108,7 @@ public static class NodeHost
         }
 
         var nodes = replicas.Select((replica, index) =>
-            new ReplicaNode(deployment, replica, stores[index], arrival, output, budget)
+            new ReplicaNode(deployment, replica, stores[index], output, budget)
             {
                 ReplicasInProcess = replicas.Count,
             }).ToList();
@@ -122,60 +123,29 @@ public static class NodeHost
             announce.Replaced(nodes.Select(static node => node.System.Settings.Config));
             supervisor.Watch(nodes, deployment.Protocol.NeedsLeader);
             // A replica without a vote hears no leader.
-            var needsLeader = first is null && deployment.Protocol.NeedsLeader;
+            var needsLeader = !mayLackVote && deployment.Protocol.NeedsLeader;
             _ = diagnosis?.WatchAsync(nodes, needsLeader, SlowStartTime, starting.Token);
-            var seen = await UnlessExcludedAsync(nodes, WaitAsync(nodes, needsLeader, cancellation));
+            var seen = await UnlessRefusedAsync(nodes, WaitAsync(nodes, needsLeader, cancellation));
             var hasVote = nodes.Exists(static node => node.HasLastingVote);
             announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
-
-            // A newcomer that restarts without --join still gets its vote if the running change completes.
-            var expectsVote = first is null && !hasVote
-                && nodes.Exists(static node => node.Epoch.Members.Contains(node.Id));
-            if (seen.IsReady(nodes.Count, needsLeader) && !expectsVote)
+            if (seen.IsReady(nodes.Count, needsLeader) && hasVote)
             {
                 await starting.CancelAsync();
             }
-            else if (hasVote || expectsVote)
+            else
             {
                 _ = WhenReadyAsync(nodes, needsLeader, ReadyAtLast, starting.Token);
             }
 
             // A request for a vote does not wait for Akka.Cluster.
             var joined = AnnounceMembersAsync();
-            await (first is null ? joined : Task.CompletedTask);
-            foreach (var node in nodes.Where(node => !asksForVote && node.HasNoVote))
+            await (mayLackVote ? Task.CompletedTask : joined);
+            if (!await Readiness.IsOfLostZoneAsync(nodes[0], cancellation))
             {
-                output.Line($"{node.Id} has no vote in {node.Epoch}; "
-                    + $"start it with {(isUp ? "paxi server and " : "")}--join ADDRESS of a voter to ask for one");
+                nodes.ForEach(node => _ = node.RunVoteAsync(cancellation));
             }
 
-            if (arrival is { IsHint: true } && nodes[0].HasNoVote && arrival.Epoch.Voters.Contains(nodes[0].Id))
-            {
-                // The replica was removed while it was down, so the epoch in its journal was out of date.
-                first = nodes[0].Epoch;
-                arrival = arrival with { Epoch = first, Newcomers = [.. arrival.Newcomers.Add(nodes[0].Id).Order()] };
-            }
-
-            if (nodes[0].HasNoVote && first?.Voters.Contains(nodes[0].Id) == false)
-            {
-                nodes[0].ForgetVote();
-            }
-
-            var end = UntilEndAsync(nodes, output, cancellation);
-            if ((asksForVote || (deployment.Start is not null && !nodes[0].HasNoVote))
-                && !await Readiness.IsOfLostZoneAsync(nodes[0], cancellation))
-            {
-                var vote = !asksForVote || first!.Voters.Contains(nodes[0].Id)
-                    ? Joining.AwaitVoteAsync(nodes[0].Id, () => nodes[0].Epoch, output, cancellation)
-                    : Joining.AskForVotesAsync(nodes[0], deployment, arrival!, output, cancellation);
-                await UnlessExcludedAsync(nodes, Task.WhenAny(vote, end));
-                if (!hasVote && nodes[0].HasLastingVote)
-                {
-                    announce.ReadyAtLast(clock.Elapsed);
-                }
-            }
-
-            var status = await UnlessExcludedAsync(nodes, end);
+            var status = await UnlessRefusedAsync(nodes, UntilEndAsync(nodes, output, cancellation));
             return supervisor.HasFailed ? 1 : status;
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
@@ -303,13 +273,17 @@ public static class NodeHost
         }
     }
 
-    /// <exception cref="ConfigurationException">The cluster has access control, but a node has no users.</exception>
-    private static async Task<T> UnlessExcludedAsync<T>(List<ReplicaNode> nodes, Task<T> wait)
+    /// <exception cref="ConfigurationException">A replica has found out that it must be stopped.</exception>
+    private static async Task<T> UnlessRefusedAsync<T>(List<ReplicaNode> nodes, Task<T> wait)
     {
-        var excluded = Task.WhenAny(nodes.Select(static node => node.Access.Protection.Excluded)).Unwrap();
-        return await Task.WhenAny(excluded, wait) == excluded
-            ? throw new ConfigurationException($"{await excluded} (--config FILE)")
-            : await wait;
+        var refusal = Task.WhenAny(nodes.Select(static node => node.Refusal)).Unwrap();
+        if (await Task.WhenAny(refusal, wait) != refusal)
+        {
+            return await wait;
+        }
+
+        var lacksUsers = nodes.Exists(static node => node.Access.Protection.Excluded.IsCompleted);
+        throw new ConfigurationException(await refusal + (lacksUsers ? " (--config FILE)" : ""));
     }
 
     private static async Task<int> UntilEndAsync(List<ReplicaNode> nodes, NodeConsole output, CancellationToken cancellation)
@@ -321,7 +295,7 @@ public static class NodeHost
             node.Ended.Register(() => ended.TrySetResult(node));
         }
 
-        var lost = Task.WhenAll(nodes.Select(static node => node.LostVote));
+        var lost = Task.WhenAll(nodes.Select(static node => node.Vote.Lost));
         if (await Task.WhenAny(ended.Task, lost) == lost)
         {
             output.Line(

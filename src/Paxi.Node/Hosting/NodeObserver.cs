@@ -15,17 +15,19 @@ namespace Paxi.Node.Hosting;
 internal sealed class NodeObserver : IReplicaObserver, IDisposable
 {
     private readonly Meter _meter = new("Paxi");
+    private readonly IReplicaObserver _host;
     private readonly Action<Ballot> _led;
-    private volatile Epoch? _epoch;
     private long _votes;
     private long _slots;
     private long _commands;
     private long _leaderships;
     private long _restores;
 
+    /// <param name="host">Is told of each epoch.</param>
     /// <param name="led">Called when the replica becomes the leader.</param>
-    public NodeObserver(ReplicaId replica, Action<Ballot> led)
+    public NodeObserver(ReplicaId replica, IReplicaObserver host, Action<Ballot> led)
     {
+        _host = host;
         _led = led;
         var tag = new KeyValuePair<string, object?>("replica", replica.ToString());
         Counter("paxi.votes", "{vote}", "Votes made durable", () => Interlocked.Read(ref _votes));
@@ -38,12 +40,6 @@ internal sealed class NodeObserver : IReplicaObserver, IDisposable
             _meter.CreateObservableCounter(name, () => new Measurement<long>(value(), tag), unit, text);
     }
 
-    /// <summary>The epoch in which the replica's roles act; null before they start.</summary>
-    public Epoch? Epoch => _epoch;
-
-    /// <summary>Called when an epoch begins here.</summary>
-    public event Action<Epoch>? EpochBegan;
-
     /// <summary>Raised with a description of what a sweep reclaims, when this replica requests its epoch.</summary>
     public event Action<string>? Sweeping;
 
@@ -53,11 +49,7 @@ internal sealed class NodeObserver : IReplicaObserver, IDisposable
     public void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) =>
         Sweeping?.Invoke(objects.Count > 0 ? $"{objects.Count} deleted keys and locks" : "idle client sessions");
 
-    public void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
-    {
-        _epoch = epoch;
-        EpochBegan?.Invoke(epoch);
-    }
+    public void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums) => _host.Began(replica, epoch, quorums);
 
     public void Promised(ReplicaId replica, string log, Ballot ballot) { }
 

@@ -1,7 +1,7 @@
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Hosting;
@@ -15,28 +15,19 @@ internal static class NodeStores
         Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, bool joins = false)
     {
         var settings = deployment.Settings;
-        var agreed = AgreedSettings.Of(deployment.Protocol, settings.Section);
         var opened = new List<IJournalStore>();
         var made = MissingParents(settings.DataDirectory);
         try
         {
             foreach (var replica in replicas)
             {
-                if (settings.Journal == JournalKind.Memory)
-                {
-                    opened.Add(new MemoryJournalStore());
-                    continue;
-                }
-
-                var directory = DirectoryOf(settings, replica);
+                var directory = ReplicaHost.DirectoryOf(settings, replica.Id);
                 if (!Directory.Exists(directory))
                 {
                     made.Add(directory);
                 }
 
-                var identity = agreed.Identity(replica.Id, deployment.Protocol.Name);
-                opened.Add(new RocksDbJournalStore(directory, identity, joins));
-                AccessMark.Enforce(directory, settings);
+                opened.Add(ReplicaHost.OpenJournal(settings, deployment.Protocol, replica.Id, joins));
             }
 
             return opened;
@@ -69,7 +60,7 @@ internal static class NodeStores
     /// <inheritdoc cref="Open" path="/exception"/>
     public static T? Read<T>(Deployment deployment, ReplicaAddress replica, bool joins, Func<IJournalStore, T> read)
     {
-        var directory = DirectoryOf(deployment.Settings, replica);
+        var directory = ReplicaHost.DirectoryOf(deployment.Settings, replica.Id);
         if (deployment.Settings.Journal == JournalKind.Memory || !Directory.Exists(directory))
         {
             return default;
@@ -78,8 +69,6 @@ internal static class NodeStores
         using var store = Open(deployment, [replica], joins)[0];
         return read(store);
     }
-
-    public static string DirectoryOf(PaxiSettings settings, ReplicaAddress replica) => Path.Combine(settings.DataDirectory, replica.Id.ToString());
 
     /// <summary>The data directory and those above it that are not there yet, the outermost first.</summary>
     private static List<string> MissingParents(string directory)

@@ -4,6 +4,7 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
 using Paxi.Node.Configuration;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
@@ -23,9 +24,11 @@ internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
     public ImmutableArray<Contact> Own { get; private init; } = [];
 
     /// <summary>Whether the addresses of <c>--join</c> have replaced the setting.</summary>
-    public bool IsFromJoin { get; init; }
+    public bool IsFromJoin { get; private init; }
 
     public bool IsFollowed => !IsFromJoin && Mistake is null;
+
+    public static SeedList OfJoin(ImmutableArray<Contact> contacts) => new(false, contacts) { IsFromJoin = true };
 
     /// <returns>Null if the setting does not apply, because <c>paxi.address</c> describes the cluster.</returns>
     /// <param name="resolve">Finds the IP addresses of a host, or throws <see cref="SocketException"/>.</param>
@@ -61,6 +64,27 @@ internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
 
         static ImmutableArray<Contact> Parse(IEnumerable<string> texts) =>
             [.. texts.Select(Find).OfType<Contact>().Distinct()];
+    }
+
+    /// <exception cref="ConfigurationException">The directory is empty, and a seed node is mistyped.</exception>
+    public StartRequest RequestOf(PaxiSettings settings, ReplicaData data, StartTerms terms)
+    {
+        if (data is { Journal: JournalState.Empty, Saved: not { HasJoined: true } } && Mistake is not null)
+        {
+            throw new ConfigurationException(Mistake);
+        }
+
+        // An entry with a wildcard address may name this node, although it is no contact.
+        var self = settings.Replicas[0];
+        var own = IsFirst && Own.IsEmpty ? [self.Remote] : ImmutableArray.CreateRange(Own, static one => one.Remote);
+        var others = Others.Select(static one => one.Remote);
+        return new StartRequest(settings, Deployment.ProtocolOf(settings), self, terms)
+        {
+            Seeds = new SeedNodes(IsFirst ? [.. own, .. others] : [.. others, .. own], own),
+            Data = data,
+            ListsItself = !settings.IsNodeFile && !settings.InheritsSettings,
+            IsJoinRequested = IsFromJoin,
+        };
     }
 
     /// <summary>Whether another seed node is at one of these addresses.</summary>

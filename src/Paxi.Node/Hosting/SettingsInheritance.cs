@@ -13,6 +13,9 @@ namespace Paxi.Node.Hosting;
 /// <param name="saved">What this node has saved in its previous run; null at its first start.</param>
 internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? saved, NodeConsole output)
 {
+    /// <summary>Whether the node's file is complete, so that it takes only the settings that must be equal.</summary>
+    public bool TakesOnlyAgreed { get; init; }
+
     /// <summary>Returns the offer with only the inherited settings, and with this node's sources.</summary>
     /// <param name="offer">A peer's answer or the saved copy, which must include an epoch.</param>
     /// <exception cref="ConfigurationException">An offered setting has an invalid value.</exception>
@@ -79,6 +82,11 @@ internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? save
         if (isDeletedThere)
         {
             return $"it was deleted from the file of {offer.From}";
+        }
+
+        if (TakesOnlyAgreed)
+        {
+            return "this node's file describes the whole cluster";
         }
 
         // An earlier release cannot say whether the setting was deleted, or is only in the file of a third node. An

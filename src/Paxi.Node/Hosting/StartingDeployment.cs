@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Quorums;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
@@ -18,7 +19,7 @@ internal static class StartingDeployment
             var deployment = Deployment.Of(settings);
             if (!joins)
             {
-                deployment.CheckForBootstrap();
+                deployment.Start.CheckBootstrap(deployment.Protocol, settings);
             }
 
             return deployment;
@@ -26,7 +27,7 @@ internal static class StartingDeployment
         catch (ConfigurationException fault) when (fault.InnerException is QuorumException
             && KnownProtocols.Named(settings.Algorithm) is { Promises.PlacementRules: true })
         {
-            var deployment = Deployment.IgnoringGrid(settings);
+            var deployment = Deployment.Of(settings, StartPlan.FromList(settings.Ids) with { HasPlacement = true });
             if (replicas.All(replica => NodeStores.FindEpoch(deployment, replica) is { HasPlacement: true }))
             {
                 return deployment;

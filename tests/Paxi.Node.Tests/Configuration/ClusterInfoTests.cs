@@ -5,6 +5,7 @@ using CsCheck;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
@@ -62,12 +63,12 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     [Fact]
     public void The_policy_null_arrives() => Assert.Equal(
         LoadPaxi("steal.policy = null").Section.GetString("steal.policy"),
-        Plan(Told("steal.policy = null")).Deployment.Settings.Section.GetString("steal.policy"));
+        Plan(Told("steal.policy = null")).Settings.Section.GetString("steal.policy"));
 
     [Fact]
     public void A_node_without_a_file_gets_the_preferred_zones() => Assert.Equal(
         "2, 1",
-        Plan(Told("leader.preferred-zones = \"2, 1\"")).Deployment.Settings.Section.GetString("leader.preferred-zones"));
+        Plan(Told("leader.preferred-zones = \"2, 1\"")).Settings.Section.GetString("leader.preferred-zones"));
 
     [Fact]
     public void Every_setting_is_either_shared_by_the_cluster_or_listed_as_local() => Assert.Equal(
@@ -91,7 +92,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     [InlineData("dispatcher.type")]
     [InlineData("client.dispatcher.type")]
     public void Local_settings_from_another_node_are_ignored(string key) => Assert.Equal(
-        Reference.Section().GetString(key), Plan(With(key, "memory")).Deployment.Settings.Section.GetString(key));
+        Reference.Section().GetString(key), Plan(With(key, "memory")).Settings.Section.GetString(key));
 
     [Theory]
     [InlineData("akka.loglevel")]
@@ -156,7 +157,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     public void A_file_of_its_own_goes_in_front()
     {
         var file = Write("own.hocon", "paxi { admin = off, batch.pace = 5ms }, akka.loglevel = INFO");
-        var settings = Plan(Told("admin = on, batch.pipeline = 3"), config: file).Deployment.Settings;
+        var settings = Plan(Told("admin = on, batch.pipeline = 3"), config: file).Settings;
         Assert.Equal(
             (false, "5ms", 3, "INFO"),
             (settings.Admin, settings.Section.GetString("batch.pace"), settings.Section.GetInt("batch.pipeline"), settings.Akka.GetString("akka.loglevel")));
@@ -167,7 +168,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     {
         var grid = Told("algorithm = wpaxos, grid.fn = 1");
         AssertRefused("--with", () => Plan(grid));
-        Assert.Equal("2.1 2.2 2.3", string.Join(' ', Plan(grid, with: "2.3 2.2 1.1").Arrival.Newcomers));
+        Assert.Equal("1.1 1.2 1.3 2.1 2.2 2.3", string.Join(' ', Plan(grid, with: "2.3 2.2 1.1").Quorums.Members));
         AssertRefused("cannot change its members", () => Plan(Told("algorithm = paxos_groups")));
         AssertRefused("belongs to replica 1.2", () => Plan(Told(), port: 4212));
         AssertRefused("runs paxos, not abd", () => Plan(Told(), config: Write("own.hocon", "paxi.algorithm = abd")));
@@ -179,11 +180,8 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         var before = new Epoch(3, Ids("1.1 1.2 1.3"));
         var told = Told() with { Epoch = before.ToJoint(Ids("1.1 1.2 1.3 2.1 2.2")) };
 
-        var arrival = Plan(told, with: "2.2").Arrival;
-
-        Assert.Equal(before, arrival.Epoch);
-        Assert.Equal("2.1 2.2", string.Join(' ', arrival.Newcomers));
-        Assert.Empty(Plan(told, id: "1.2").Arrival.Newcomers);
+        Assert.Equal(before, Plan(told, with: "2.2").Start.Reported);
+        Assert.Equal(told.Epoch, Plan(told, id: "1.2").Start.Reported);
     }
 
     [Theory]
@@ -192,15 +190,16 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     [InlineData("1.2 1.3", "1.2", true)]
     [InlineData("1.2 1.3", "1.3", false)]
     public void One_voter_founds_the_cluster_at_a_restart(string voters, string id, bool founds) =>
-        Assert.Equal(founds, EntryActor.Founds(At(1), Plan(Told() with { Epoch = new Epoch(3, Ids(voters)) }, id).Arrival.Seeds));
+        Assert.Equal(founds, EntryActor.Founds(
+            At(1), Plan(Told() with { Epoch = new Epoch(3, Ids(voters)) }, id).Start.Contacts));
 
     [Fact]
     public void A_restart_takes_new_settings_but_no_older_epoch_and_no_other_deployment()
     {
         var kept = Told() with { Deployment = 7, Epoch = new Epoch(3, Ids("1.1 1.2")) };
-        var merged = JoiningNode.Merge(kept, Told("thrifty = on") with { Deployment = 7 })!;
+        var merged = SavedCluster.Merge(kept, Told("thrifty = on") with { Deployment = 7 })!;
         Assert.Equal((kept.Epoch, "on"), (merged.Epoch, merged.Settings["thrifty"]));
-        Assert.Null(JoiningNode.Merge(kept, Told() with { Deployment = 8 }));
+        Assert.Null(SavedCluster.Merge(kept, Told() with { Deployment = 8 }));
     }
 
     [Fact]
@@ -213,8 +212,8 @@ public sealed class ClusterInfoTests : ConfigurationFiles
                 replica with { Remote = replica.Remote.WithProtocol(ReplicaAddresses.Secure) })],
         };
 
-        Assert.Equal(RemotesOf(secure), RemotesOf(JoiningNode.Merge(plain, secure)!));
-        Assert.Equal(RemotesOf(plain), RemotesOf(JoiningNode.Merge(secure, plain)!));
+        Assert.Equal(RemotesOf(secure), RemotesOf(SavedCluster.Merge(plain, secure)!));
+        Assert.Equal(RemotesOf(plain), RemotesOf(SavedCluster.Merge(secure, plain)!));
 
         static string RemotesOf(ClusterInfo info) => string.Join(' ', info.Replicas.Select(static one => one.Remote));
     }
@@ -222,11 +221,19 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     private static void AssertRefused(string part, Action start) =>
         Assert.Contains(part, Assert.Throws<ConfigurationException>(start).Message, StringComparison.Ordinal);
 
-    private static (Deployment Deployment, JoinPlan Arrival) Plan(
-        ClusterInfo told, string id = "2.1", int port = 1, string with = "", string? config = null) =>
-        new JoiningNode(new ReplicaAddress(ReplicaId.Parse(id), At(port), null), Ids(with),
-            MachineSettings.Load(config, SettingsOverrides.None))
-            .Plan(told, "there", isRestart: true);
+    private static Deployment Plan(
+        ClusterInfo told, string id = "2.1", int port = 1, string with = "", string? config = null)
+    {
+        var self = new ReplicaAddress(ReplicaId.Parse(id), At(port), null);
+        var own = MachineSettings.Load(config, SettingsOverrides.None);
+        var alone = SharedSettings.Create("here", [self], [], own);
+        var request = new StartRequest(alone, Deployment.ProtocolOf(alone), self, StartTerms.OfOptions)
+        {
+            Known = told,
+        };
+        var plan = new StartPlan(StartDecision.Join, []) { Terms = request.Terms, JoinWith = Ids(with).Add(self.Id) };
+        return new InheritingStart(request, own, NodeConsole.OfProcess()).Resolve(plan.Into(told, self.Id));
+    }
 
     private static Akka.Actor.Address At(int port) => new Contact("", "127.0.0.1", port).Remote;
 
@@ -276,7 +283,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
             Replicas = answer.Replicas.SetItem(0, answer.Replicas[0] with { Remote = At(9) }),
         };
 
-        Assert.Equal(At(9), JoiningNode.Merge(kept, answer)!.Find(answer.From)!.Remote);
+        Assert.Equal(At(9), SavedCluster.Merge(kept, answer)!.Find(answer.From)!.Remote);
     }
 
     [Theory]
@@ -298,7 +305,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
             kept = kept with { Replicas = kept.Replicas.SetItem(0, kept.Replicas[0] with { Remote = At(9) }) };
         }
 
-        Assert.Same((takesSettings ? answer : kept).Settings, JoiningNode.Merge(kept, answer)!.Settings);
+        Assert.Same((takesSettings ? answer : kept).Settings, SavedCluster.Merge(kept, answer)!.Settings);
     }
 
     private ClusterInfo With(string key, string value) =>

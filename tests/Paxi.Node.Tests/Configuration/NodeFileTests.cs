@@ -129,9 +129,26 @@ public sealed class NodeFileTests : ConfigurationFiles
     }
 
     [Fact]
-    public void A_list_of_replicas_also_follows_join_with() => Assert.Equal(
-        [s_self, new ReplicaId(1, 3)],
-        VoteRequest.NewcomersOf(LoadPaxi("join-with = [1.3]"), s_self, new Epoch(1, [s_other])));
+    public void A_list_of_replicas_also_follows_join_with()
+    {
+        var settings = LoadPaxi("join-with = [1.3]");
+        var request = new StartRequest(settings, Deployment.ProtocolOf(settings), settings.Replicas[0], new());
+
+        Assert.Equal(new ReplicaId(1, 3), Assert.Single(request.JoinWith));
+    }
+
+    [Theory]
+    [InlineData($"{Self} {Other}", 1)]
+    [InlineData($"{Other} {Self}", 2)]
+    public async Task Nodes_that_bootstrapped_together_restart_alike(string seeds, ushort foundersZone)
+    {
+        var file = $"{Node}paxi.initial-voters = seed-nodes\n{Seeds(seeds)}";
+        var both = new Epoch(1, [s_self, s_other]);
+        var saved = new ClusterInfo(
+            s_self, new(foundersZone, 1), 7, both, Load(file).Replicas, SharedSettings.Of(Load(file), "x"));
+
+        Assert.Equal(StartStep.RestartInheriting, await DecideAsync(file, saved, both));
+    }
 
     [Fact]
     public async Task Seed_nodes_do_not_apply_to_a_list_of_voters() =>
@@ -227,6 +244,6 @@ public sealed class NodeFileTests : ConfigurationFiles
             _ => JournalState.Voter,
         };
         var seeds = await SeedList.ReadAsync(settings, ResolveAsync);
-        return StartDecision.Of(new NodeData(journal, stored, saved).FactsWith(settings, seeds!)).Step;
+        return StartDecision.Of(seeds!.RequestOf(settings, new(journal, stored, saved), new()).Facts()).Step;
     }
 }

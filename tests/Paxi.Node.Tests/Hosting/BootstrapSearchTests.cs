@@ -16,6 +16,7 @@ public sealed class BootstrapSearchTests
 
     private readonly Network _network = new();
     private readonly List<string> _log = [];
+    private readonly RefusalRecord _record = new(path: null);
 
     [Fact]
     public async Task Seed_nodes_that_agree_are_the_initial_voters()
@@ -101,13 +102,52 @@ public sealed class BootstrapSearchTests
         Assert.NotNull((await Search().TogetherAsync(IdsOf(1, 2), [At(1)], default)).Epoch);
     }
 
-    [Fact]
-    public async Task Empty_seed_nodes_do_not_bootstrap_beside_a_member_that_calls_them()
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    public async Task A_node_that_a_member_has_called_never_bootstraps(bool isTogether, bool isRequested)
     {
-        _network.Answers = static _ => [Empty(2, 1, 2)];
+        _network.Answers = _ => isTogether ? [Empty(2, 1, 2)] : [];
         _network.Caller = IdOf(4);
+        await Assert.ThrowsAsync<ConfigurationException>(StartAsync);
 
-        await Assert.ThrowsAsync<ConfigurationException>(TogetherAsync);
+        _network.Caller = null;
+
+        await Assert.ThrowsAsync<ConfigurationException>(StartAsync);
+
+        Task StartAsync() => isTogether
+            ? Search(isRequested).TogetherAsync([], [At(1)], default)
+            : Search(isRequested).AloneAsync(default);
+    }
+
+    [Fact]
+    public async Task A_seed_node_that_is_called_withdraws_its_agreement()
+    {
+        _network.Answers = round =>
+        {
+            _network.Caller = round > 2 ? IdOf(4) : null;
+            return [round > 2 ? new(At(2), SeedState.Silent) : Empty(2, 1, 2)];
+        };
+
+        await Assert.ThrowsAsync<TimeoutException>(TogetherAsync);
+
+        Assert.Empty(_network.Published!.InitialVoters!.Value);
+        Assert.Contains("a member of a running cluster", _log[^1], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_lone_seed_node_recommends_the_option_only_if_nobody_calls(bool isCalled)
+    {
+        _network.Answers = static _ => [new(At(2), SeedState.Silent)];
+        _network.Caller = isCalled ? IdOf(4) : null;
+
+        await Assert.ThrowsAsync<TimeoutException>(() => Search().AloneAsync(default));
+
+        Assert.Equal(!isCalled, _log.Exists(static line => line.Contains("--bootstrap on", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -156,10 +196,9 @@ public sealed class BootstrapSearchTests
     private static SeedAnswer InCluster(int zone) =>
         SeedAnswer.Of(At(zone), Describe(zone) with { Deployment = 7, Epoch = new Epoch(1, IdsOf(zone)) });
 
-    private BootstrapSearch Search(bool isRequested = false) => new(Describe(1), _network, _log.Add, _log.Add)
+    private BootstrapSearch Search(bool isRequested = false) => new(
+        Describe(1), _network, _record, StartTerms.OfFile, new StartLog(_log.Add, _log.Add))
     {
-        Directory = "data",
-        HowToSkip = "skip",
         Pause = TimeSpan.Zero,
         IsRequested = isRequested,
     };
@@ -186,7 +225,7 @@ public sealed class BootstrapSearchTests
         public Task<SeedAnswer[]> AskAsync(CancellationToken cancellation) =>
             ++Round <= MaxRounds ? Task.FromResult(Answers(Round)) : throw new TimeoutException();
 
-        public void Publish(ClusterInfo own) => Published = own;
+        public void Publish(ClusterInfo? own) => Published = own;
 
         public string? FindCaller(IReadOnlyCollection<ReplicaAddress> expected) =>
             expected.Any(replica => replica.Id == Caller) ? null : Caller?.ToString();

@@ -35,7 +35,8 @@ public sealed class ConnectionStringTests
         var own = MachineSettings.Load(null, new SettingsOverrides { Data = cluster.Data });
         using var stop = new CancellationTokenSource();
         var seed = new Contact(Contact.HttpScheme, first.Rest!.Host, first.Rest.Port);
-        var run = new JoiningNode(moved, [], own).RunAsync([seed], cluster.Console, stop.Token);
+        var run = NodeHost.RunJoiningAsync(
+            moved, [], own, [seed], cluster.Console, stop.Token);
         try
         {
             await cluster.UntilAsync("the replacement votes", () => Task.FromResult(

@@ -186,8 +186,9 @@ public sealed class DownedNodeTests
                 TestCluster.Id(3), seed.Remote.WithPort(ports[0]), new Uri($"http://127.0.0.1:{ports[1]}"));
             var own = MachineSettings.Load(null, new SettingsOverrides { Data = $"{cluster.Directory}/empty" });
             var stop = new CancellationTokenSource();
-            var run = new JoiningNode(self, [], own).RunAsync(
-                [new Contact(Contact.HttpScheme, seed.Rest!.Host, seed.Rest.Port)], cluster.Console, stop.Token);
+            var run = NodeHost.RunJoiningAsync(
+            self, [], own, [new Contact(Contact.HttpScheme, seed.Rest!.Host, seed.Rest.Port)], cluster.Console,
+            stop.Token);
             await await Task.WhenAny(run, UntilLoggedAsync(cluster, "1.3 votes:"));
             return new Replacement(self, stop, run);
         }

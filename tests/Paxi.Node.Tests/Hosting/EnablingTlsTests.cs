@@ -50,8 +50,9 @@ public sealed class EnablingTlsTests
         async Task RunUntilAsync(ReplicaAddress node, SettingsOverrides own, string scheme, Func<Task<bool>> isDone)
         {
             using var stop = new CancellationTokenSource();
-            var run = new JoiningNode(node, [], MachineSettings.Load(null, own))
-                .RunAsync([new Contact(scheme, first.Rest!.Host, first.Rest.Port)], cluster.Console, stop.Token);
+            var run = NodeHost.RunJoiningAsync(
+            node, [], MachineSettings.Load(null, own), [new Contact(scheme, first.Rest!.Host, first.Rest.Port)],
+            cluster.Console, stop.Token);
             try
             {
                 await cluster.UntilAsync("the node runs", async () => run.IsCompleted || await isDone());

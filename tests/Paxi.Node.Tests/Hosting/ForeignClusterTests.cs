@@ -78,7 +78,7 @@ public sealed class ForeignClusterTests
             var single = Deployment.Of(PaxiSettings.Load(file, new SettingsOverrides { Data = larger.Data }));
             var self = single.Settings.Replicas[0];
             var store = new SteppedJournal(NodeStores.Open(single, [self])[0]);
-            await using var node = new ReplicaNode(single, self, store, null, larger.Console);
+            await using var node = new ReplicaNode(single, self, store, larger.Console);
             await node.StartAsync(CancellationToken.None);
             for (var stepsLeft = 7; stepsLeft >= 0; stepsLeft--)
             {
@@ -127,8 +127,8 @@ public sealed class ForeignClusterTests
         var own = MachineSettings.Load(null, new SettingsOverrides { Data = ours.Data });
         using var stop = new CancellationTokenSource();
 
-        var run = new JoiningNode(self, [], own)
-            .RunAsync([new Contact(Contact.HttpScheme, seed.Host, seed.Port)], ours.Console, stop.Token);
+        var run = NodeHost.RunJoiningAsync(
+            self, [], own, [new Contact(Contact.HttpScheme, seed.Host, seed.Port)], ours.Console, stop.Token);
         var votes = UntilLoggedAsync(ours, "1.3 votes:");
         await Task.WhenAny(run, votes);
         await stop.CancelAsync();
@@ -202,12 +202,12 @@ public sealed class ForeignClusterTests
         await ours.StartAsync(Without(ours, 2), 1);
         await ours.UntilLedAsync();
         var (seed, self) = (ours.Settings.Replicas[0].Remote, ours.Settings.Replicas[1]);
-        var deployment = Deployment.Of(ours.Settings);
-        var arrival = hasFile
-            ? await new JoinTarget(seed).ArriveAsync(deployment, self, ours.Console, CancellationToken.None)
-            : new JoiningNode(self, [], MachineSettings.Of(ours.Settings))
-                .Plan(await ClusterInfoAsync(ours[1]), "the test", isRestart: false).Arrival;
-        Assert.Equal(ours[1].Epoch.Identity!.Id, arrival.Cluster);
+        var own = MachineSettings.Load(null, new SettingsOverrides { Data = ours.Data });
+        using var start = new ServerStart(ours.Console, CancellationToken.None);
+        var deployment = await (hasFile
+            ? start.FromFileAsync(ours.Settings, self, JoinTarget.Of(seed))
+            : start.FromOptionsAsync(self, [], own, JoinTarget.Of(seed).Contacts));
+        Assert.Equal(ours[1].Epoch.Identity!.Id, deployment.Start.ClusterId);
         await ours.StopAsync(1);
         await using var theirs = new TestCluster(1, lastPort: seed.Port);
         await theirs.StartAsync(1);
@@ -215,12 +215,12 @@ public sealed class ForeignClusterTests
 
         using var end = new CancellationTokenSource();
         var store = NodeStores.Open(deployment, [self])[0];
-        await using var node = new ReplicaNode(deployment, self, store, arrival, ours.Console);
+        await using var node = new ReplicaNode(deployment, self, store, ours.Console);
         await node.StartAsync(CancellationToken.None);
-        var asking = Joining.AskForVotesAsync(node, Deployment.Of(ours.Settings), arrival, ours.Console, end.Token);
+        var asking = node.RunVoteAsync(end.Token);
         await UntilLoggedAsync(ours, $"1.2 warning: 127.0.0.1:{seed.Port} has a {Mismatch}");
         await end.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => asking);
+        await asking;
 
         Assert.Equal(TestCluster.Id(1), Assert.Single(theirs[1].Epoch.Members));
         Assert.DoesNotContain("1.2", await theirs.MembersAsync(1), StringComparison.Ordinal);
@@ -235,7 +235,7 @@ public sealed class ForeignClusterTests
         await cluster.UntilAsync("1.3 votes", () => Task.FromResult(cluster[3].Epoch.Identity is not null));
         await cluster.PutAsync(1, "who", "ours");
         await cluster.StopAsync(3);
-        Directory.Delete(NodeStores.DirectoryOf(cluster.Settings, cluster.Settings.Replicas[2]), recursive: true);
+        Directory.Delete(ReplicaHost.DirectoryOf(cluster.Settings, TestCluster.Id(3)), recursive: true);
 
         await cluster.StartAsync(3);
         await UntilLoggedAsync(cluster, "1.3 warning: has lost the journal");

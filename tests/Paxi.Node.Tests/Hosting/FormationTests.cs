@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Akka.Cluster;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
 using Paxi.Node.Hosting;
 using Xunit;
 
@@ -41,11 +42,15 @@ public sealed class FormationTests
             cluster.ConfigurationFile, text.Replace($":{old}\"", $":{port}\"", StringComparison.Ordinal));
         var settings = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None);
         var self = settings.Replicas[0];
-        var alone = new JoinPlan(new(1, settings.Ids), Seeds: [self.Remote], Newcomers: []);
+        var alone = new StartPlan(new(StartStep.FromList, AsksForVote: true), settings.Ids)
+        {
+            Reported = new(1, settings.Ids),
+            Contacts = [self.Remote],
+        };
         using var stop = new CancellationTokenSource();
 
         var run = NodeHost.RunAsync(
-            Paxi.Node.Configuration.Deployment.Of(settings), [self], alone, cluster.Console, stop.Token);
+            Paxi.Node.Configuration.Deployment.Of(settings, alone), [self], cluster.Console, stop.Token);
         try
         {
             await cluster.UntilAsync("1.1 votes", () =>

@@ -22,16 +22,17 @@ public sealed class RestartedJoinTests
         var corrected = Deployment.Of(
             PaxiSettings.Load(cluster.ConfigurationFile, new SettingsOverrides { Data = cluster.Data }));
         var (voter, self) = (cluster.Settings.Replicas[0], cluster.Settings.Replicas[1]);
-        var target = new JoinTarget(voter.Remote);
         Store(wrong, self, new Epoch(1, [voter.Id]));
 
-        var arrival = await target.ArriveAsync(corrected, self, cluster.Console, CancellationToken.None);
+        var planned = await PlanAsync(corrected);
 
-        Assert.Equal(self.Id, Assert.Single(arrival.Newcomers));
+        Assert.True(planned.Start.Decision.AsksForVote);
         Store(corrected, self, new Epoch(3, [voter.Id, self.Id]));
-        var refusal = await Assert.ThrowsAsync<JournalException>(
-            () => target.ArriveAsync(wrong, self, cluster.Console, CancellationToken.None));
+        var refusal = await Assert.ThrowsAsync<JournalException>(() => PlanAsync(wrong));
         Assert.Contains("cannot be opened with 7", refusal.Message, StringComparison.Ordinal);
+
+        Task<Deployment> PlanAsync(Deployment file) =>
+            new ServerStart(cluster.Console, default).FromFileAsync(file.Settings, self, JoinTarget.Of(voter.Remote));
     }
 
     /// <summary>The old voter is down, so the change cannot complete.</summary>
@@ -44,10 +45,9 @@ public sealed class RestartedJoinTests
         var (voter, self) = (cluster.Settings.Replicas[0], cluster.Settings.Replicas[1]);
         var before = new Epoch(1, [voter.Id]);
         Store(deployment, self, before.ToJoint([voter.Id, self.Id]));
-        var arrival = new JoinPlan(before, Seeds: [self.Remote], Newcomers: [self.Id]);
         using var stop = new CancellationTokenSource();
 
-        var run = NodeHost.RunAsync(deployment, [self], arrival, cluster.Console, stop.Token);
+        var run = NodeHost.RunServerAsync(cluster.Settings, self.Id, $"{voter.Remote}", cluster.Console, stop.Token);
         try
         {
             await cluster.UntilAsync("1.2 asks for a vote", () =>
@@ -68,7 +68,6 @@ public sealed class RestartedJoinTests
     public async Task A_voter_that_was_removed_while_it_was_down_gets_a_vote_again()
     {
         await using var cluster = new TestCluster(3);
-        var deployment = Deployment.Of(cluster.Settings);
         var (voter, self) = (cluster.Settings.Replicas[0], cluster.Settings.Replicas[2]);
         await cluster.StartAsync(1, 2, 3);
         await cluster.PutAsync(3, "k", "v");
@@ -76,14 +75,14 @@ public sealed class RestartedJoinTests
         var removal = await cluster[1].System.ActorSelection("/user/replica")
             .Ask<ChangeEnded>(new ChangeMembers([], [self.Id]), TimeSpan.FromMinutes(2));
         Assert.Null(removal.Error);
+        var line = $"1.3 votes: epoch {removal.Epoch.Number + 2}";
         using var stop = new CancellationTokenSource();
-        var arrival = await new JoinTarget(voter.Remote).ArriveAsync(deployment, self, cluster.Console, stop.Token);
 
-        var run = NodeHost.RunAsync(deployment, [self], arrival, cluster.Console, stop.Token);
+        var run = NodeHost.RunServerAsync(cluster.Settings, self.Id, $"{voter.Remote}", cluster.Console, stop.Token);
         try
         {
-            await cluster.UntilAsync("1.3 votes or exits", () => Task.FromResult(
-                run.IsCompleted || cluster.Console.ToString().Contains("1.3 votes:", StringComparison.Ordinal)));
+            await cluster.UntilAsync("1.3 votes or exits", () => Task.FromResult(run.IsCompleted
+                || cluster.Console.ToString().Contains(line, StringComparison.Ordinal)));
             Assert.DoesNotContain("was removed", cluster.Console.ToString(), StringComparison.Ordinal);
             Assert.Contains(self.Id, cluster[1].Epoch.Voters);
         }

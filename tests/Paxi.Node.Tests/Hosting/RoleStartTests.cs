@@ -17,7 +17,7 @@ public sealed class RoleStartTests
         await using var cluster = new TestCluster(1, "algorithm = wpaxos");
         var (deployment, self) = (Deployment.Of(cluster.Settings), cluster.Settings.Replicas[0]);
         var store = new ObservedJournal(NodeStores.Open(deployment, [self])[0]);
-        await using var node = new ReplicaNode(deployment, self, store, null, cluster.Console);
+        await using var node = new ReplicaNode(deployment, self, store, cluster.Console);
         await node.StartAsync(CancellationToken.None);
         await cluster.UntilAsync("the roles read the journal", () => Task.FromResult(!store.WereInline.IsEmpty));
         await node.StopAsync();

@@ -42,7 +42,7 @@ public sealed class StartDecisionTests
 
     [Fact]
     public void A_node_with_data_restarts() => Check(
-        static facts => facts is { Journal: not JournalState.Empty, IsJoinRequested: false },
+        static facts => facts.Journal != JournalState.Empty,
         static decision => decision.Step is StartStep.Restart or StartStep.RestartInheriting);
 
     [Fact]
@@ -68,7 +68,8 @@ public sealed class StartDecisionTests
 
     [Fact]
     public void A_member_that_may_have_been_removed_for_being_down_asks_again() => Check(
-        static facts => facts is { RemovesUnreachable: true, Saved: SavedSettings.Joined }
+        static facts => facts.RemovesUnreachable
+            && facts is { Saved: SavedSettings.Joined } or { ListsItself: false } or { NeedsSeveralVoters: true }
             && facts.Journal is JournalState.Voter or JournalState.Removed,
         static decision => decision.AsksForVote);
 

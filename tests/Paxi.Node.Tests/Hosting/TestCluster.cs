@@ -58,7 +58,7 @@ internal sealed class TestCluster : IAsyncDisposable
         {
             var self = AddressOf(node);
             _nodes[node] = new ReplicaNode(
-                deployment, self, NodeStores.Open(deployment, [self])[0], null, Console, Budget);
+                deployment, self, NodeStores.Open(deployment, [self])[0], Console, Budget);
         }
 
         await Task.WhenAll(nodes.Select(node => this[node].StartAsync(CancellationToken.None)));

@@ -74,7 +74,7 @@ internal sealed class JoinOptions
             var own = await Files.LoadAsync(() => MachineSettings.Load(config, overrides), cancellation);
             var ownId = overrides.Id ?? IdSettings.ReadId(own.Section) ?? throw MissingId();
             var (self, with) = (Self(ownId, address, parsed, own.Tls is not null), Ids(parsed.GetValue(_with)));
-            return await new JoiningNode(self, with, own).RunAsync(contacts, output, cancellation);
+            return await NodeHost.RunJoiningAsync(self, with, own, contacts, output, cancellation);
         }
 
         if (Array.Find([_rest, _etcd, _with], option => parsed.GetValue(option) is not null) is { } stray)

@@ -1,0 +1,134 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.DependencyInjection;
+using Akka.Event;
+using Microsoft.Extensions.Hosting;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Membership;
+using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Transport.ActorPaths;
+
+namespace Paxi.Actors.Hosting;
+
+/// <summary>Gives <see cref="StartPlanner"/> the options, the seed nodes and the log of an application.</summary>
+internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors actors)
+{
+    private readonly Lazy<StartMarker> _marker = new(() => new(actors, system.Provider.DefaultAddress));
+    private volatile string? _reported;
+    private LogLevel _reportedLevel;
+
+    /// <summary>Whether the application gave no address at all, so that only the seed nodes name a cluster.</summary>
+    private bool _isUnlisted;
+
+    /// <summary>What a replica that has not started is waiting for; null if nothing is known.</summary>
+    public string? WhyWaiting => _reported;
+
+    public StartLog Log => new(line => Report(LogLevel.InfoLevel, line), line => Report(LogLevel.WarningLevel, line));
+
+    private Address Own => system.Provider.DefaultAddress;
+
+    private ImmutableArray<Address> Seeds =>
+        system.HasExtension<Cluster>() ? [.. Cluster.Get(system).Settings.SeedNodes.Distinct()] : [];
+
+    /// <summary>Makes replicas that ask this seed node wait for its start. Call it as early as possible.</summary>
+    public void BeginStart()
+    {
+        if (!Seeds.IsEmpty)
+        {
+            _marker.Value.Set();
+        }
+    }
+
+    public void AbandonStart()
+    {
+        _marker.Value.Clear();
+        _reported = null;
+    }
+
+    /// <summary>Lists the replica at this system's address, if there are seed nodes and no replica is listed.</summary>
+    /// <exception cref="ConfigurationException">Other replicas could not use that address.</exception>
+    public void ListSelf(ReplicaId self)
+    {
+        var config = system.Settings.Config;
+        if (NodeFile.ListsReplicas(config) || Seeds.IsEmpty)
+        {
+            return;
+        }
+
+        var tcp = config.GetConfig(TransportCheck.Section);
+        var port = Math.Max(tcp.GetInt("port"), tcp.GetInt("public-port"));
+        NodeFile.RequireReachable(Own.Host, port, $"configuration of the actor system {system.Name}");
+        system.Settings.InjectTopLevelFallback(new PaxiClientOptions { Addresses = [new(self, Own)] }.ToHocon());
+        _isUnlisted = true;
+    }
+
+    /// <summary>Whether the seed nodes may lead the replica to a cluster.</summary>
+    public bool FollowsSeeds(PaxiSettings settings)
+    {
+        // The only seed node finds its initial voters among the members of Akka.Cluster.
+        var needsOthers = !Seeds.IsEmpty && StartSettings.SetsInitialVoters(settings.Section);
+        return _isUnlisted || (settings.Replicas.Length == 1 && (needsOthers || !Seeds.Remove(Own).IsEmpty));
+    }
+
+    /// <summary>Blocks while a replica without data waits for the seed nodes.</summary>
+    /// <param name="journal">Opened only if the seed nodes apply.</param>
+    /// <exception cref="ConfigurationException">The replica can neither join a cluster nor bootstrap one.</exception>
+    /// <exception cref="OperationCanceledException">The application or its actor system is stopping.</exception>
+    public StartPlan Plan(PaxiOptions options, PaxiSettings settings, Lazy<IJournalStore> journal)
+    {
+        var self = settings.Find(options.Self);
+        var request = new StartRequest(settings, options.Protocol, self, StartTerms.OfApplication)
+        {
+            IsJoinRequested = options.Joins,
+        };
+        if (FollowsSeeds(settings))
+        {
+            var saved = options.Store is null ? new ClusterInfoFile(settings, self, static _ => { }).Read() : null;
+            var (state, stored) = StartFacts.Read(journal.Value, self.Id);
+            var namesPeer = ClusterInfoFile.PeersAfterMove(saved, self).Any(Seeds.Contains);
+            request = request with
+            {
+                Seeds = new SeedNodes(Seeds, Seeds.Contains(Own) ? [Own] : []),
+                ListsItself = !_isUnlisted,
+                Data = new ReplicaData(state, stored, saved),
+                Known = ClusterInfoFile.ForRestart(saved, self, namesPeer),
+            };
+        }
+
+        var others = request.Seeds?.Others ?? [];
+        var search = new SeedSearch(system, others, _marker.Value);
+        var plan = search.Listening(() => Run(new StartPlanner(request, search, Log)));
+
+        // Members without a replica log each question as a dead letter, so they are asked only if addresses change.
+        var lacksAddresses = request.HasMoved || plan.Voters.Any(voter => request.Data.Saved!.Find(voter) is null);
+        var searches = plan.Decision.Step == StartStep.Restart && lacksAddresses;
+        return plan with { Seeds = others, Search = searches ? search.FindMembers : null };
+    }
+
+    private StartPlan Run(StartPlanner planner)
+    {
+        var lifetime = system.Settings.Setup.Get<DependencyResolverSetup>().HasValue
+            ? DependencyResolver.For(system).Resolver.GetService<IHostApplicationLifetime>()
+            : null;
+
+        // A restart may leave a question running, so the source lasts as long as the actor system.
+        var stopping = CancellationTokenSource.CreateLinkedTokenSource(lifetime?.ApplicationStopping ?? default);
+        system.RegisterOnTermination(stopping.Cancel);
+        var planning = Task.Run(() => planner.PlanAsync(stopping.Token));
+        Task.WaitAny(planning, system.WhenTerminated);
+        return planning.GetAwaiter().GetResult();
+    }
+
+    /// <summary>A search repeats its line in every round.</summary>
+    private void Report(LogLevel level, string line)
+    {
+        line = char.IsDigit(line[0]) ? $"Replica {line}" : $"Paxi: {line}";
+        if (line != _reported || level != _reportedLevel)
+        {
+            (_reported, _reportedLevel) = (line, level);
+            Logging.GetLogger(system, typeof(PaxiExtension)).Log(level, null, line);
+        }
+    }
+}

@@ -1,0 +1,98 @@
+using System.Text;
+using Akka.Actor;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Journal;
+using Paxi.Remoting.Discovery;
+
+namespace Paxi.Actors.Hosting;
+
+/// <summary>
+/// Remembers a refusal whose evidence is another running replica. A supervisor repeats the start until that replica is
+/// down, so the refusal must last until the operator deletes this file. It is beside the journal's directory, which
+/// stays unclaimed. Its second line is one of these:
+/// <code>
+/// paxi refusal 1
+/// taken ADDRESS    the replica there has this ID, so this node must not start
+/// called TEXT      that replica took this empty node for a member, so it may join a cluster but not bootstrap one
+/// </code>
+/// </summary>
+/// <param name="path">Null to store nothing.</param>
+internal sealed class RefusalRecord(string? path)
+{
+    private const string Header = "paxi refusal 1\n";
+    private const string Called = $"{Header}called ";
+    private const string Taken = $"{Header}taken ";
+    private const int MaxBytes = 1024;
+
+    private string? _text = Read(path);
+
+    /// <summary>Continues "stop ..." with the rest of the operator's step.</summary>
+    public string AndDelete => path is null ? "" : $" and delete {path}";
+
+    /// <summary>Describes the replica that has called; null if none has.</summary>
+    public string? Caller => After(Called);
+
+    /// <summary>A file that cannot be read counts, because it may record the stricter refusal.</summary>
+    public bool IsTaken => _text is not null && Caller is null;
+
+    /// <summary>The address of the replica that had the ID; null if it is not known.</summary>
+    public Address? Holder => After(Taken) is { } text ? Contact.FindActorSystem(text)?.Remote : null;
+
+    /// <summary>With a journal in memory, every start is a replacement, and nothing is written to the disk.</summary>
+    public static RefusalRecord Of(PaxiSettings settings, ReplicaId self) => new(
+        settings.Journal == JournalKind.Memory ? null : Path.Combine(settings.DataDirectory, $"{self}.refused"));
+
+    public void SetHolder(Address holder, Action<string> warn) => Store($"{Taken}{holder}\n", warn);
+
+    public void SetCaller(string caller, Action<string> warn) => Store($"{Called}{caller}\n", warn);
+
+    /// <summary>Call it when the node has found the cluster that was calling.</summary>
+    public void ClearCaller(Action<string> warn) => Store(Caller is null ? _text : null, warn);
+
+    private static string? Read(string? path)
+    {
+        try
+        {
+            return !File.Exists(path) ? null : new FileInfo(path).Length > MaxBytes ? "" : File.ReadAllText(path);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
+    }
+
+    private string? After(string start) =>
+        _text?.StartsWith(start, StringComparison.Ordinal) == true ? _text[start.Length..].Trim() : null;
+
+    private void Store(string? text, Action<string> warn)
+    {
+        var isChanged = text != _text;
+        _text = text;
+        try
+        {
+            if (path is not null && isChanged)
+            {
+                Write(path, text);
+            }
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            warn($"{path} cannot be updated, so do not let this node restart automatically: {fault.Message}");
+        }
+    }
+
+    private static void Write(string path, string? text)
+    {
+        if (text is null)
+        {
+            File.Delete(path);
+            return;
+        }
+
+        var directory = Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        using var file = File.Create(path);
+        file.Write(Encoding.UTF8.GetBytes(text));
+        file.Flush(flushToDisk: true);
+        DirectorySync.WithParents(directory.FullName);
+    }
+}

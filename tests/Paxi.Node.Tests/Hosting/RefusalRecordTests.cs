@@ -1,0 +1,54 @@
+using Akka.Actor;
+using Paxi.Actors.Hosting;
+using Xunit;
+
+namespace Paxi.Node.Tests.Hosting;
+
+[Trait("Category", "quick")]
+public sealed class RefusalRecordTests : IDisposable
+{
+    private const string Taken = "paxi refusal 1\ntaken akka.tcp://paxi@node-2:1735\n";
+    private const string Called = "paxi refusal 1\ncalled replica 3.1\n";
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("paxi-refusal-");
+
+    private string Path => System.IO.Path.Combine(_directory.FullName, "2.1.refused");
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [Fact]
+    public void A_taken_id_is_stored_in_format_1()
+    {
+        var holder = Address.Parse("akka.tcp://paxi@node-2:1735");
+
+        new RefusalRecord(Path).SetHolder(holder, Assert.Fail);
+
+        Assert.Equal(Taken, File.ReadAllText(Path));
+        Assert.Equal((true, holder), (new RefusalRecord(Path).IsTaken, new RefusalRecord(Path).Holder));
+    }
+
+    [Fact]
+    public void A_caller_is_stored_in_format_1_until_the_node_joins()
+    {
+        new RefusalRecord(Path).SetCaller("replica 3.1", Assert.Fail);
+
+        var record = new RefusalRecord(Path);
+        Assert.Equal(Called, File.ReadAllText(Path));
+        Assert.Equal((false, "replica 3.1"), (record.IsTaken, record.Caller));
+        record.ClearCaller(Assert.Fail);
+        Assert.False(File.Exists(Path));
+    }
+
+    [Theory]
+    [InlineData(Taken)]
+    [InlineData("")]
+    [InlineData("paxi refusal 2\ncalled replica 3.1\n")]
+    public void Any_other_file_refuses_the_start_until_it_is_deleted(string text)
+    {
+        File.WriteAllText(Path, text);
+
+        new RefusalRecord(Path).ClearCaller(Assert.Fail);
+
+        Assert.True(new RefusalRecord(Path).IsTaken);
+    }
+}
