@@ -17,7 +17,10 @@ using Xunit;
 
 namespace Paxi.Node.Tests.Embedded;
 
-/// <summary>Embedded replicas that find their cluster through the seed nodes of <c>WithClustering</c>.</summary>
+/// <summary>
+/// Embedded replicas that find their cluster through the seed nodes of <c>WithClustering</c>.
+/// <see cref="Starts.StartScenarios"/> has what also applies to servers.
+/// </summary>
 [Trait("Category", "processes")]
 public sealed class EmbeddedSeedTests : IAsyncLifetime
 {
@@ -42,25 +45,6 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Members_join_and_restart_without_their_seed_which_never_bootstraps_again()
-    {
-        var first = await Task.WhenAll(ReadyAsync(2, seeds: [1, 2]), ReadyAsync(1, seeds: [1, 2]));
-        await first[0].SetAsync("k", "kept");
-        Assert.Equal("kept", await (await ReadyAsync(3, seeds: [1], listsItself: true)).GetStringAsync("k"));
-
-        await StopAsync(1, 2, 3);
-
-        // These two form their own Akka.Cluster, so the former seed does not find them among its members.
-        await Task.WhenAll(ReadyAsync(2, seeds: [2]), ReadyAsync(3, seeds: [2], listsItself: true));
-
-        Directory.Delete(Path.Combine(_data, "1.1"), recursive: true);
-        await AssertRefusedAsync(ReadyAsync(1, seeds: [1]), "a member of a running cluster");
-
-        await StopAsync(1);
-        Assert.Equal("kept", await (await ReadyAsync(1, seeds: [1, 2])).GetStringAsync("k"));
-    }
-
-    [Fact]
     public async Task With_a_seed_node_that_has_no_replica_the_one_that_lists_itself_bootstraps()
     {
         _gate = ShortGate;
@@ -69,19 +53,6 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
 
         Assert.Equal("v", await (await ReadyAsync(3, seeds: [1])).GetStringAsync("k"));
         Assert.Equal("v", await (await ReadyAsync(4, seeds: [1], listsItself: true)).GetStringAsync("k"));
-    }
-
-    [Fact]
-    public async Task Seed_nodes_bootstrap_together_and_a_client_outlives_its_replica()
-    {
-        _settings = "initial-voters = seed-nodes";
-        int[] seeds = [1, 2, 3];
-        var clients = await Task.WhenAll(seeds.Select(zone => ReadyAsync((ushort)zone, seeds)));
-        await clients[2].SetAsync("k", "v");
-
-        await PaxiOf(3).Replica!.Links.GracefulStop(s_timeout);
-
-        Assert.Equal("v", await clients[2].GetStringAsync("k"));
     }
 
     [ExtendedFact]
