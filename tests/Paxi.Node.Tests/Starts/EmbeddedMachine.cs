@@ -141,8 +141,7 @@ internal sealed class EmbeddedMachine(ReplicaId id, string data) : Machine(id, d
     {
         public LogRecorder(RecordingConsole log)
         {
-            // Akka.Remote reports every failed connection, which would bury the rest.
-            Receive<LogEvent>(static entry => entry.LogClass.Namespace?.Split('.') is ["Akka", "Remote", ..], _ => { });
+            Receive<Debug>(static _ => { });
             Receive<Info>(entry => log.Line($"{entry.Message}"));
             Receive<LogEvent>(entry => log.Error($"{entry.Message}"));
         }

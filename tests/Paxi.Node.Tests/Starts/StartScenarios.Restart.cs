@@ -83,9 +83,9 @@ public abstract partial class StartScenarios
         await UntilVotersAsync(staying[0], all);
     }
 
-    [ExtendedTheory]
+    [Theory]
     [InlineData(0)]
-    [InlineData(1)]
+    [ExtendedData(1)]
     public async Task Settings_that_are_tried_on_one_founder_stay_there(int index)
     {
         // With two founders, the one that restarts can only ask the one that has the settings.
