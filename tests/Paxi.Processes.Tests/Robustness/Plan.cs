@@ -32,6 +32,9 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
     /// <summary>What each replica can receive from distant ones, in Mbit/s; null for no limit.</summary>
     public int? Megabits { get; init; }
 
+    /// <summary>The ID of a <see cref="SupervisedDuplicate"/>; null if there is none.</summary>
+    public string? Duplicate { get; init; }
+
     public static Discovery DiscoveryOf(int seed) => (seed % 10) switch
     {
         < 2 => Discovery.SeedsWithIps,
@@ -42,8 +45,32 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
     /// <param name="protocol">Null lets consecutive seeds take the protocols in turn.</param>
     public static Plan Of(int seed, string? protocol = null)
     {
+        var plan = Sample(seed, protocol ?? Protocols[seed % Protocols.Length]);
+
+        // The last digit already decides the discovery, the placement rules and the bulk load.
+        if (plan.Discovery == Discovery.List || seed / 10 % 2 == 0)
+        {
+            return plan;
+        }
+
+        // A generator of its own leaves the rest of the plan as it is.
+        var index = new SeededRandom((ulong)seed).Fork("duplicate").Next(plan.Topology.Count);
+        return plan with { Duplicate = plan.Topology.Id(index) };
+    }
+
+    /// <summary>The number of keys to preload. Maintenance copies them often, and is not about their number.</summary>
+    public int KeysWith(RunOptions options) => IsMaintenance ? Math.Min(options.Keys, 500) : options.Keys;
+
+    public override string ToString() =>
+        $"{(IsMaintenance ? "maintenance of " : "")}{Topology}, {Discovery}, "
+        + (Duplicate is null ? "" : $"a duplicate of {Duplicate}, --bootstrap on, ")
+        + (Megabits is null ? "" : $"{Megabits} Mbit/s, ")
+        + $"round trip {RoundTrip.TotalMilliseconds} ms, snapshots every {SnapshotSlots} slots: "
+        + string.Join("; then ", Rounds.AsEnumerable());
+
+    private static Plan Sample(int seed, string protocol)
+    {
         var random = new SeededRandom((ulong)seed);
-        protocol ??= Protocols[seed % Protocols.Length];
         var discovery = DiscoveryOf(seed);
         if (seed >= MaintenancePlanner.FirstSeed)
         {
@@ -88,15 +115,6 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
 
         return new Plan(topology, roundTrip, snapshotSlots, [.. rounds]) { Discovery = discovery, Megabits = megabits };
     }
-
-    /// <summary>The number of keys to preload. Maintenance copies them often, and is not about their number.</summary>
-    public int KeysWith(RunOptions options) => IsMaintenance ? Math.Min(options.Keys, 500) : options.Keys;
-
-    public override string ToString() =>
-        $"{(IsMaintenance ? "maintenance of " : "")}{Topology}, {Discovery}, "
-        + (Megabits is null ? "" : $"{Megabits} Mbit/s, ")
-        + $"round trip {RoundTrip.TotalMilliseconds} ms, snapshots every {SnapshotSlots} slots: "
-        + string.Join("; then ", Rounds.AsEnumerable());
 
     private static RoundPlan SampleSingleFault(SeededRandom random, Topology topology)
     {

@@ -15,7 +15,9 @@ internal sealed class RunOptions
     /// <summary>A short history with every procedure, old machines that come back, and a downed member.</summary>
     public const int DefaultMaintenanceSeed = 1_000_397;
 
-    /// <summary>It runs <c>wpaxos</c> from seed nodes. Only an extended run has time for the others.</summary>
+    /// <summary>
+    /// It runs <c>wpaxos</c> from seed nodes, with a duplicate. Only an extended run has time for the others.
+    /// </summary>
     private const string UsualSeed = "14";
 
     private const string Prefix = "PAXI_ROBUSTNESS_";

@@ -14,17 +14,7 @@ internal sealed class SeedRunner(Sandbox sandbox, Plan plan, int keys)
         if (await TryAsync("bootstrap", () => _cluster.BootstrapAsync(hasOwnFiles: plan.IsMaintenance))
             && await TryAsync("preload", () => PreloadAsync(preloaded, size)))
         {
-            await using var clients = RecordedClients.StartAtEachReplica(_cluster, TimeSpan.FromMilliseconds(200));
-            var hasRecovered = await TryAsync("availability", RunRoundsAsync);
-            int[] readers = hasRecovered ? [.. Enumerable.Range(0, _cluster.Count)] : [];
-            if (await TryAsync("linearizability", () => clients.FinishAsync(readers)) && hasRecovered)
-            {
-                await TryAsync("final state", () => CheckFinalStateAsync(preloaded, size));
-                if (plan.IsMaintenance)
-                {
-                    await TryAsync(AkkaClusterCheck.Members, () => AkkaClusterCheck.RunAsync(_cluster));
-                }
-            }
+            await RunBesideDuplicateAsync(() => RunHistoryAsync(preloaded, size));
         }
 
         if (sandbox.Network.Router?.Dialers.ToList() is [_, ..] dialers)
@@ -38,6 +28,49 @@ internal sealed class SeedRunner(Sandbox sandbox, Plan plan, int keys)
         }
 
         return _verdicts;
+    }
+
+    /// <summary>Runs the rest of the seed while a supervisor restarts the plan's duplicate, if it has one.</summary>
+    private async Task RunBesideDuplicateAsync(Func<Task> run)
+    {
+        if (plan.Duplicate is null)
+        {
+            await run();
+            return;
+        }
+
+        var duplicate = new SupervisedDuplicate(_cluster, plan.Duplicate);
+        if (!await TryAsync(DuplicateCheck.Title, duplicate.StartFirstAsync))
+        {
+            return;
+        }
+
+        using var stop = new CancellationTokenSource();
+        var supervisor = TryAsync(DuplicateCheck.Title, () => duplicate.SuperviseAsync(stop.Token));
+        try
+        {
+            await run();
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await supervisor;
+        }
+    }
+
+    private async Task RunHistoryAsync(PreloadedKeys preloaded, SizeCheck size)
+    {
+        await using var clients = RecordedClients.StartAtEachReplica(_cluster, TimeSpan.FromMilliseconds(200));
+        var hasRecovered = await TryAsync("availability", RunRoundsAsync);
+        int[] readers = hasRecovered ? [.. Enumerable.Range(0, _cluster.Count)] : [];
+        if (await TryAsync("linearizability", () => clients.FinishAsync(readers)) && hasRecovered)
+        {
+            await TryAsync("final state", () => CheckFinalStateAsync(preloaded, size));
+            if (plan.IsMaintenance)
+            {
+                await TryAsync(AkkaClusterCheck.Members, () => AkkaClusterCheck.RunAsync(_cluster));
+            }
+        }
     }
 
     private async Task PreloadAsync(PreloadedKeys preloaded, SizeCheck size)

@@ -22,7 +22,7 @@ internal sealed class ClusterUnderTest : IRestCluster
             paxi {
               algorithm = {{topology.Protocol}}
               {{(topology.HasRules ? $"read = leader, {PlacementRules.Of(topology, 0)}" : $"grid.fz = {topology.Fz}")}}
-              {{(sandbox.UsesSeedNodes ? "" : "bootstrap = off")}}
+              {{(sandbox.UsesSeedNodes && !sandbox.LeavesBootstrapOn ? "" : "bootstrap = off")}}
               admin = on
               epochs { changes = on, change-timeout = 20s }
               heartbeat-interval = 200ms
