@@ -10,7 +10,8 @@ internal static class DuplicateCheck
     private const int RefusedStatus = 2;
 
     /// <summary>Only a process that has started its replica prints one of these.</summary>
-    private static readonly string[] Progress = ["started after", "ready after", "asking for votes", " votes: epoch"];
+    private static readonly string[] Progress =
+        ["journal in /", "started after", "ready after", "asking for votes", " votes: epoch"];
 
     /// <summary>Returns what shows that the process was not refused, or null if nothing does so far.</summary>
     /// <param name="exitStatus">Null while it runs.</param>

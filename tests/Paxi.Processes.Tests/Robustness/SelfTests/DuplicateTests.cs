@@ -14,6 +14,7 @@ public sealed class DuplicateTests
     [InlineData(0, false, Taken)]
     [InlineData(2, false, "the configuration is invalid")]
     [InlineData(2, false)]
+    [InlineData(null, false, "journal in /data/1.2")]
     [InlineData(null, false, "started after 1.0 s, without a vote")]
     [InlineData(null, false, "1.2 has no vote yet in epoch 1: 1.1, 1.2, 1.3; asking for votes for 1.2")]
     [InlineData(null, false, "ready after 1.0 s")]
