@@ -1,24 +1,20 @@
+using System.Net;
+
 namespace Paxi.Upgrade;
 
 /// <summary>
-/// In wpaxos, <c>paxi upgrade finish</c> is suggested and succeeds only if all voters are upgraded. In a cluster that
-/// began with every feature, it succeeds at any time.
+/// <c>paxi upgrade finish</c> succeeds only if all voters are upgraded. It is suggested only for a cluster of wpaxos
+/// that lacks a feature.
 /// </summary>
 /// <param name="refusal">
-/// What the command says about a voter that runs the old program; null if there is nothing to finish.
+/// What a replica says about a voter that runs the old program; null if there is nothing to finish.
 /// </param>
 internal sealed class FinishCheck(Replicas replicas, string after, Progress progress, string? refusal)
 {
     /// <summary>Call this while all replicas run the old program.</summary>
-    /// <returns>Null for a protocol other than wpaxos.</returns>
-    public static async Task<FinishCheck?> BeginAsync(Replicas replicas, string before, string after, Progress progress)
+    public static async Task<FinishCheck> BeginAsync(Replicas replicas, string before, string after, Progress progress)
     {
-        if (replicas.Algorithm != "wpaxos")
-        {
-            return null;
-        }
-
-        if (await replicas.HasWriteLimitsAsync())
+        if (replicas.Algorithm != "wpaxos" || await replicas.HasWriteLimitsAsync())
         {
             return new FinishCheck(replicas, after, progress, refusal: null);
         }
@@ -32,11 +28,26 @@ internal sealed class FinishCheck(Replicas replicas, string after, Progress prog
     public async Task TryInMixedClusterAsync(int outdated)
     {
         var (status, output) = await replicas.CallAsync(after, "upgrade", "finish");
-        var isExpected = refusal is null ? status == 0
-            : status == 1 && output.Contains($"{Replicas.Id(outdated)} {refusal}", StringComparison.Ordinal);
-        if (!isExpected)
+        if (status != 1 || !output.Contains($"runs on {Replicas.Id(outdated)}.", StringComparison.Ordinal))
         {
             progress.Problem($"in a mixed cluster, paxi upgrade finish exited with {status}: {output}");
+        }
+
+        if (refusal is null)
+        {
+            return;
+        }
+
+        // The command has sent no request. An application does send one, so the replicas must refuse too.
+        using var http = new HttpClient();
+        var upgraded = (outdated + 1) % Replicas.Count;
+        using var body = new StringContent("", null, "application/json");
+        using var response = await http.PostAsync(replicas.Rest(upgraded, "members?upgrade=finish&wait=60"), body);
+        var reason = await response.Content.ReadAsStringAsync();
+        if (response.StatusCode != HttpStatusCode.Conflict
+            || !reason.Contains($"{Replicas.Id(outdated)} {refusal}", StringComparison.Ordinal))
+        {
+            progress.Problem($"in a mixed cluster, a request to finish got {response.StatusCode}: {reason}");
         }
     }
 

@@ -52,7 +52,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         return await JudgeAsync(keys, revisions);
     }
 
-    private async Task UpgradeAsync(FinishCheck? finish)
+    private async Task UpgradeAsync(FinishCheck finish)
     {
         var placement = new PlacementCheck(replicas, before, after, _progress);
         for (var index = 0; index < Replicas.Count; index++)
@@ -65,14 +65,14 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         {
             // While 1.2 restarts, every write needs the vote of the replica that was rolled back.
             await ReplaceAsync(0, before, "rolled back");
-            await (finish?.TryInMixedClusterAsync(outdated: 0) ?? Task.CompletedTask);
+            await finish.TryInMixedClusterAsync(outdated: 0);
             await ReplaceAsync(1, after, "restarted", whileStopped: () => Replicas.UntilAsync(
                 "the old program votes", async () => await replicas.ReadAsync(0, $"{Writer.PrefixOf(0)}0") > 0));
             await ReplaceAsync(0, after, "upgraded again");
         }
 
         _progress.Event = "while the upgrade was finished";
-        await (finish?.FinishAsync() ?? Task.CompletedTask);
+        await finish.FinishAsync();
         await placement.RunAsync(upgraded: Replicas.Count);
         await Task.Delay(time / 4);
     }

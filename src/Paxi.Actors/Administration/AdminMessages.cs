@@ -24,7 +24,11 @@ namespace Paxi.Actors.Administration;
 
 /// <summary>What <c>paxi status</c> shows of one replica.</summary>
 /// <param name="Epoch">The epoch in which the replica's roles run; null until they have started.</param>
-internal sealed record StatusReport(string Algorithm, ReplicaStatus Replica, MemberState[] Members, Epoch? Epoch);
+internal sealed record StatusReport(string Algorithm, ReplicaStatus Replica, MemberState[] Members, Epoch? Epoch)
+{
+    /// <summary>Null up to release 0.8.0.</summary>
+    public string? Release { get; init; }
+}
 
 /// <summary>The state of a replica in Akka.Cluster.</summary>
 internal sealed record MemberState(ReplicaId Id, string Cluster, bool Reachable)

@@ -136,7 +136,7 @@ internal sealed class ReplicaAdmin(ReplicaStart start, IActorRef replica, Addres
             : await Membership.Ask<MembershipView>(MembershipQuery.Instance, s_askTimeout).ConfigureAwait(false);
         var status = (ReplicaStatus)await AskAsync(StatusRequest.Instance).ConfigureAwait(false);
         var members = MemberState.Of(start.Quorums.Members, view);
-        return new StatusReport(start.Protocol.Name, status, members, CurrentEpoch());
+        return new StatusReport(start.Protocol.Name, status, members, CurrentEpoch()) { Release = Releases.Own };
     }
 
     private async Task<object> ChangePlacementAsync(PlacementChange change)

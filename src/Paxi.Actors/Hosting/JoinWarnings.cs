@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
@@ -20,6 +21,13 @@ internal static class JoinWarnings
             yield return $"{only} joins as the only voter of zone {zone}. With fz = 0, no zone can create or "
                 + "steal keys while it is down, until its zone has three voters. To add a zone at once, set "
                 + $"paxi.{IdSettings.JoinWithKey} = [\"{zone}.1\", \"{zone}.2\", \"{zone}.3\"] on its nodes";
+        }
+
+        var voters = epoch.Voters.Union(newcomers).Order().ToImmutableArray();
+        var tolerance = FaultTolerance.AtBest(protocol, settings.Section, voters, epoch.Placement);
+        if (IrreplaceableZones.Find(protocol, voters, tolerance) is { } zones)
+        {
+            yield return $"After this join, {zones.Warning}";
         }
     }
 }

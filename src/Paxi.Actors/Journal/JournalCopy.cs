@@ -81,7 +81,9 @@ internal sealed class JournalCopy : IDisposable
         }
         catch (IOException cause) when (JournalDirectory.IsLockedByAnother(cause))
         {
-            throw new JournalException("its replica is running. Use --read any instead of --data", cause);
+            throw new JournalException(
+                "its replica is running. Omit --data to back up from a quorum, which loses no write. "
+                + "Only if the quorum is lost, use --read any instead", cause);
         }
     }
 

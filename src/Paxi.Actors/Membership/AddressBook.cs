@@ -53,11 +53,18 @@ internal sealed class AddressBook
 
     public ClusterInfo Current => _current;
 
+    /// <summary>Null until the actor starts. They are no part of <see cref="Current"/>, which is saved.</summary>
+    public IdClaims? IdClaims { get; set; }
+
     /// <summary>What other nodes are told. They need not restart after this one to drop a deleted setting.</summary>
     public ClusterInfo Describe()
     {
         var current = _current;
-        return current with { Sources = current.Sources?.WithOwn(current.Sources.Own.Except(FindDeletedKeys())) };
+        return current with
+        {
+            Sources = current.Sources?.WithOwn(current.Sources.Own.Except(FindDeletedKeys())),
+            IdClaims = IdClaims?.Recent,
+        };
     }
 
     /// <summary>The known addresses of the voters of an epoch.</summary>

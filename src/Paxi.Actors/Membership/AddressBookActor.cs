@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Event;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
@@ -31,6 +32,7 @@ internal sealed class AddressBookActor : ReceiveActor
     private readonly ImmutableArray<Address> _contacts;
     private readonly ulong _clusterId;
     private readonly NodeSearch? _search;
+    private readonly IdClaims _idClaims;
 
     /// <summary>The addresses that replicas have reported for themselves, and that the links do not use yet.</summary>
     private readonly SortedDictionary<ReplicaId, ReplicaAddress> _claimed = [];
@@ -50,6 +52,8 @@ internal sealed class AddressBookActor : ReceiveActor
         Action<byte[], IActorRef>? administer, bool hasRest, NodeSearch? search)
     {
         _search = search;
+        var scheduler = Context.System.Scheduler;
+        _idClaims = book.IdClaims ??= new IdClaims(() => scheduler.MonotonicClock);
         (_book, _save, _contacts, _clusterId) = (book, save, contacts, cluster);
         Receive<string>(static text => text == Question, _ =>
         {
@@ -75,7 +79,17 @@ internal sealed class AddressBookActor : ReceiveActor
         });
         Receive<PeersMissing>(OnPeersMissing);
         Receive<NodeFound>(static found => AskForBook(found.Address));
-        Receive<string>(OnBook);
+        Receive<string>(text =>
+        {
+            if (IdClaim.Parse(text) is { } claim)
+            {
+                OnIdClaim(claim);
+            }
+            else
+            {
+                OnBook(text);
+            }
+        });
 
         ClusterInfo WithOffers(ClusterInfo info) => info with
         {
@@ -141,6 +155,26 @@ internal sealed class AddressBookActor : ReceiveActor
         {
             var current = _book.Current;
             Sender.Tell((current with { Replicas = [current.Find(current.From)!, .. _claimed.Values] }).ToJson());
+        }
+    }
+
+    private void OnIdClaim(IdClaim claim)
+    {
+        // The sender's book may be outdated, and list another replica at this address.
+        var self = _book.Current.From;
+        if (claim.Id != self)
+        {
+            return;
+        }
+
+        var own = _book.Current.Find(self)!.Remote;
+        var isOwnAddress = claim.Node.Port == own.Port
+            && string.Equals(claim.Node.Host, own.Host, StringComparison.OrdinalIgnoreCase);
+        if (!isOwnAddress && _idClaims.Note(claim.Node))
+        {
+            Context.GetLogger().Warning(
+                "A node at {0} has tried to start as {1}, which is this replica. "
+                + "Stop that node and disable its service, or give it another ID.", claim.Node, self);
         }
     }
 

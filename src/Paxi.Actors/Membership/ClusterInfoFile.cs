@@ -101,7 +101,8 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
     /// <summary>Replaces the file atomically. Call it from one thread at a time, while the journal is open.</summary>
     public void Write(ClusterInfo info)
     {
-        var text = info.ToJson();
+        // A node that joins may save a description as it has received it.
+        var text = (info with { IdClaims = null }).ToJson();
         if (info.Epoch is null || settings.Journal != JournalKind.Disk || text == _written)
         {
             return;

@@ -71,10 +71,6 @@ internal sealed class ClusterQuorums
             || SatisfiesProtocol(available)
         : Rules.Any(rule => CanCommit(rule.Quorums, available));
 
-    /// <summary>Whether the available voters would still serve all keys after one of them has failed.</summary>
-    public bool SurvivesLossOf(ReplicaId voter, HashSet<ReplicaId> available) =>
-        SurvivesWith(Without(voter, available));
-
     /// <summary>Whether these voters would serve all keys after the others have failed.</summary>
     /// <remarks>A majority removes a failed replica from the in-sync replica set, unless it is the last one.</remarks>
     public bool SurvivesWith(HashSet<ReplicaId> survivors) => _hasInSyncSet
@@ -83,11 +79,7 @@ internal sealed class ClusterQuorums
 
     /// <summary>The prefixes of the rules that have a quorum on no side of a partition.</summary>
     public string[] PrefixesWithoutQuorum(HashSet<ReplicaId>[] sides) =>
-        PrefixesWhere(quorums => !sides.Any(quorums.HasBothQuorums));
-
-    /// <summary>The prefixes of the rules that one more failure can leave without a quorum.</summary>
-    public string[] PrefixesAtRisk(HashSet<ReplicaId> available) =>
-        PrefixesWhere(quorums => available.Any(voter => !quorums.HasBothQuorums(Without(voter, available))));
+        [.. Rules.Where(rule => !sides.Any(rule.Quorums.HasBothQuorums)).Select(static rule => rule.Prefix)];
 
     private static bool CanCommit(QuorumSystem quorums, HashSet<ReplicaId> available) =>
         quorums.IsPhase2Quorum(quorums.SetOf(available));
@@ -95,13 +87,7 @@ internal sealed class ClusterQuorums
     private static bool HasMajority(HashSet<ReplicaId> available, ImmutableArray<ReplicaId> voters) =>
         2 * voters.Count(available.Contains) > voters.Length;
 
-    private static HashSet<ReplicaId> Without(ReplicaId voter, HashSet<ReplicaId> available) =>
-        [.. available.Where(other => other != voter)];
-
     /// <summary>A protocol's own rule takes one list of voters, so it does not apply to a joint epoch.</summary>
     private bool SatisfiesProtocol(HashSet<ReplicaId> available) =>
         _isJoint ? Quorums.HasBothQuorums(available) : _protocol.HasQuorum(_participants, available, _settings);
-
-    private string[] PrefixesWhere(Func<QuorumSystem, bool> matches) =>
-        [.. Rules.Where(rule => matches(rule.Quorums)).Select(static rule => rule.Prefix)];
 }

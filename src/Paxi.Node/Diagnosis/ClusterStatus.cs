@@ -49,8 +49,27 @@ internal sealed record ClusterStatus(
             .Select(static line => line.Id),
     ];
 
+    /// <summary>
+    /// The voters that are not known to run the release of this program, each with its own release or null. Any replica
+    /// that may be a voter counts, because a joint epoch does not report its old voters.
+    /// </summary>
+    public (ReplicaId Id, string? Release)[] VotersOfOtherReleases
+    {
+        get
+        {
+            var possible = Replicas.Where(line => NewestEpoch is null || (line.Status is not null && !LacksVote(line)));
+            var voters = possible.Select(static line => line.Id).Union(NewestEpoch?.Epoch.Voters ?? []).Order();
+            return
+            [
+                .. voters.Select(id => (Id: id, Replicas.FirstOrDefault(line => line.Id == id)?.Release))
+                    .Where(static voter => voter.Release != Releases.Own),
+            ];
+        }
+    }
+
     /// <summary>Whether all voters are upgraded, but the cluster still uses only the earlier formats.</summary>
     public bool CanFinishUpgrade => NewestEpoch?.Epoch is { IsJoint: false, Voters.Length: > 0 and var voters } newest
+        && VotersOfOtherReleases is []
         && (VotersWithoutWriteLimits.Length == voters
             || (newest.Level < Epoch.NewestLevel && UpgradedVoters.Length == voters));
 

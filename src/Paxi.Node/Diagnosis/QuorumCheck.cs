@@ -51,6 +51,13 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     public static string NameOf(string prefix) =>
         prefix.Length == 0 ? "keys without a rule" : $"keys under \"{ValueText.Escape(prefix)}\"";
 
+    /// <summary>Names the keys of some rules, as in <c> for keys under "a/"</c>; empty if those are all keys.</summary>
+    public static string Scope(IEnumerable<FaultTolerance> some, FaultTolerance[] all)
+    {
+        var names = some.Select(static rule => NameOf(rule.Prefix)).ToList();
+        return names.Count == all.Length ? "" : $" for {string.Join(", ", names)}";
+    }
+
     /// <summary>Why a rolling restart must not rely on this replica; null if it may.</summary>
     /// <remarks>A replica is ready while it can commit any key, but the restart needs its vote for all keys.</remarks>
     public string? WhyUnhealthy(ReplicaLine replica) => replica.Health?.Message
@@ -121,10 +128,8 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     {
         var voters = newest.Voters;
         var running = status.Replicas.Where(replica => replica.IsIntact && voters.Contains(replica.Id)).ToArray();
-
-        // This command may reach both sides of a partition, so two voters count together only if each hears the other.
         var views = running
-            .Select(replica => running.Where(peer => Hears(replica, peer) && Hears(peer, replica))
+            .Select(replica => running.Where(peer => AreConnected(replica, peer))
                 .Select(static peer => peer.Id).ToHashSet())
             .OrderByDescending(static view => view.Count).ToArray();
         var quorum = Array.Find(views, quorums.ServesAllKeys);
@@ -138,17 +143,21 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             .SelectMany(from => running.Where(to => IsCut(from, to)).Select(to => (from.Id, to.Id))).ToArray();
         if (quorum is not null)
         {
-            var atRisk = quorums.PrefixesAtRisk(quorum);
+            var lines = running.ToDictionary(static replica => replica.Id);
+            var remaining = new RunningVoters(
+                [.. lines.Keys.Order()], (one, other) => AreConnected(lines[one], lines[other]));
+            var atRisk = quorums.Rules.Where(rule => remaining.FindCritical(rule.Quorums.HasBothQuorums).Any())
+                .Select(static rule => rule.Prefix).ToArray();
 
             // The status of a replica lists only the new voters of a joint epoch.
             return newest.IsJoint ? Unknown("a membership change is in progress") : new(true, count)
             {
-                FindTolerance = () => FaultTolerance.Of(quorums, [.. quorum.Order()]),
+                FindTolerance = () => FaultTolerance.Of(quorums, remaining),
                 Missing = [.. voters.Except(quorum)],
                 CutLinks = cutLinks,
                 CutOff = cutOff,
                 LowDisks = FindLowDisks(running),
-                Critical = [.. voters.Where(voter => quorum.Contains(voter) && !quorums.SurvivesLossOf(voter, quorum))],
+                Critical = [.. remaining.FindCritical(quorums.SurvivesWith)],
                 PrefixesAtRisk = atRisk.Length < quorums.Rules.Length ? atRisk : [],
             };
         }
@@ -193,6 +202,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
 
     private static bool IsCut(ReplicaLine from, ReplicaLine to) =>
         from.Id != to.Id && !Hears(to, from) && ((from.HasKeepalives && to.HasKeepalives) || !Hears(from, to));
+
+    /// <summary>This command may reach both sides of a partition, so each voter must hear the other.</summary>
+    private static bool AreConnected(ReplicaLine one, ReplicaLine other) => Hears(one, other) && Hears(other, one);
 
     private static bool Hears(ReplicaLine replica, ReplicaLine peer) => replica.Heard?.Contains(peer.Id) ?? true;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
@@ -25,6 +26,10 @@ internal sealed record ReplicaLine(ReplicaAddress Replica, NodeStatus? Status, s
 
     /// <summary>Its state in Akka.Cluster as one of the members sees it, or <c>?</c> if no replica answers.</summary>
     public string Cluster { get; init; } = "";
+
+    /// <summary>Its release for display; null if it does not answer, or another replica does at its address.</summary>
+    public string? Release =>
+        Status?.Id == Id.ToString() ? ValueText.Escape(Status.Release ?? Releases.Unreported) : null;
 
     public EpochStatus Epoch => Parsed.Epoch;
 

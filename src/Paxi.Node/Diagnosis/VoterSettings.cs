@@ -25,6 +25,10 @@ internal sealed class VoterSettings(IReadOnlyList<ClusterInfo> reports)
     /// <summary>The settings of the voter with the newest epoch; null if this release cannot use them.</summary>
     public PaxiSettings? Newest { get; } = Parse(reports.MaxBy(static report => report.Epoch?.Number));
 
+    /// <summary>The voters report these together with their settings.</summary>
+    public IdClaim[] IdClaims { get; } =
+        [.. from report in reports from node in report.IdClaims ?? [] select new IdClaim(report.From, node)];
+
     private IEnumerable<string> Keys =>
         reports.SelectMany(static report => report.Settings.Keys).Distinct().Order(StringComparer.Ordinal);
 

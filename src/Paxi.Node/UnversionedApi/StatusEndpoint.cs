@@ -105,7 +105,10 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
         var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, cancellation);
         var members =
             await access.Membership.Ask<MembershipView>(MembershipQuery.Instance, StatusTimeout, cancellation);
-        return StatusOf(new(access.Algorithm, replica, MemberState.Of(access.Members, members), access.Epoch()));
+        return StatusOf(new(access.Algorithm, replica, MemberState.Of(access.Members, members), access.Epoch())
+        {
+            Release = Releases.Own,
+        });
     }
 
     private static NodeStatus StatusOf(StatusReport report)
@@ -121,6 +124,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
                 role => role.Role,
                 role => (IReadOnlyDictionary<string, string>)role.Values.ToDictionary(StringComparer.Ordinal)))
         {
+            Release = report.Release,
             Leaderless = ClusterOrder.IsLeaderless(report.Algorithm),
             Placement = report.Epoch?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
         };
@@ -140,6 +144,10 @@ internal sealed record NodeStatus(
     OwnershipStatus? Ownership,
     IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> Roles)
 {
+    /// <summary>Null up to release 0.8.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Release { get; init; }
+
     /// <summary>Whether the protocol has no leader, for clients that do not know the protocol.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Leaderless { get; init; }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
@@ -57,6 +58,12 @@ internal sealed partial record ClusterInfo(
     /// of that cluster, or none while the sender has not found all of them.
     /// </summary>
     public ImmutableArray<ReplicaId>? InitialVoters { get; init; }
+
+    /// <summary>
+    /// The nodes that have recently sent an <see cref="IdClaim"/> for <see cref="From"/>. Null on disk, and if the
+    /// sender takes no claims.
+    /// </summary>
+    public ImmutableArray<Address>? IdClaims { get; init; }
 
     public bool Serves(AdminOperation operation) => ServesAdmin || operation switch
     {
@@ -128,6 +135,11 @@ internal sealed partial record ClusterInfo(
                 json.WriteBoolean("joined", true);
             }
 
+            if (IdClaims is { } claims)
+            {
+                WriteKeys(json, "id_claims", [.. claims.Select(static node => node.ToString())]);
+            }
+
             json.WriteStartArray("replicas");
             foreach (var replica in Replicas)
             {
@@ -189,6 +201,7 @@ internal sealed partial record ClusterInfo(
                     ? new(Keys(sources, "own"), Keys(sources, "deleted"), Keys(sources, "untraced"))
                     : null,
                 InitialVoters = number == 0 && root.TryGetProperty("initial_voters", out var ids) ? Ids(ids) : null,
+                IdClaims = root.TryGetProperty("id_claims", out var claims) ? Nodes(claims) : null,
                 ServesAdmin = root.TryGetProperty("serves_admin", out var serves) && serves.GetBoolean(),
                 ServesBackups = root.TryGetProperty("serves_backups", out var backups) && backups.GetBoolean(),
                 ServesRestores = root.TryGetProperty("serves_restores", out var restores) && restores.GetBoolean(),
@@ -230,6 +243,12 @@ internal sealed partial record ClusterInfo(
 
     private static ImmutableArray<string> Keys(JsonElement sources, string name) =>
         [.. sources.GetProperty(name).EnumerateArray().Select(Text)];
+
+    /// <summary>These addresses come from callers, so an unusable one must not invalidate the description.</summary>
+    private static ImmutableArray<Address> Nodes(JsonElement nodes) =>
+    [
+        .. nodes.EnumerateArray().Select(static node => Contact.FindActorSystem(Text(node))?.Remote).OfType<Address>(),
+    ];
 
     private static ReplicaAddress Replica(JsonElement replica) => new(
         Id(replica.GetProperty("id")),

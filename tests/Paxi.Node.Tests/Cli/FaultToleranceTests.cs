@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Node.UnversionedApi;
@@ -18,11 +19,15 @@ namespace Paxi.Node.Tests.Cli;
 public sealed class FaultToleranceTests : CommandLineSpec
 {
     private const string Fz1 = "algorithm = wpaxos, grid.fz = 1";
+    private const string Fz2 = "algorithm = wpaxos, grid.fz = 2";
 
     private readonly Dictionary<string, string> _overrides = [];
     private Placement? _placement;
     private SettingSources? _sources;
     private string? _stopped;
+
+    /// <summary>The links that are cut, as in <c>1.1-3.1</c>.</summary>
+    private string[] _cut = [];
 
     [Theory]
     [InlineData("", 1, 1, "none.\n")]
@@ -52,6 +57,70 @@ public sealed class FaultToleranceTests : CommandLineSpec
         Assert.Equal(
             """[{"prefix":"ca/","zones":0,"voters":0},{"prefix":"","zones":1,"voters":2}]""",
             (await RunAsync("status --json")).Json.GetProperty("fault_tolerance").GetRawText());
+    }
+
+    [Theory]
+    [InlineData("", 3, "1.1-3.1", "none.")]
+    [InlineData(Fz1, 3, "1.1-3.1", "none.")]
+    [InlineData("", 5, "1.1-3.1", "any 2 zones, or any 2 voters.")]
+    [InlineData("", 5, "1.1-2.1 1.1-3.1", "any 1 zone, or any 1 voter.")]
+    [InlineData("", 5, "1.1-3.1 1.1-4.1 2.1-4.1 2.1-5.1 3.1-5.1", "any 1 zone, or any 1 voter.")]
+    public async Task Only_the_links_that_remain_count(string paxi, int zones, string cut, string text)
+    {
+        _cut = cut.Split(' ');
+        Run(paxi, zones, 1);
+
+        await ExpectInStatusAsync($"Remaining fault tolerance: {text}");
+    }
+
+    [Fact]
+    public async Task The_check_names_the_voter_that_a_cut_link_makes_critical()
+    {
+        (_cut, _stopped) = (["1.1-1.2", "1.1-1.3"], "1.5");
+        Run("", 1, 5);
+
+        Assert.Contains("A failure of 1.4 would", (await RunAsync("status --check")).Out, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(Fz1, "1.1 2.1 3.1 1.2", "zone 1 would leave 2 of 4 voters", "1 voter", "[1]")]
+    [InlineData(Fz1, "1.1 2.1 2.2 3.1 2.3", "zone 2 would leave 2 of 5 voters", "2 voters", "[2]")]
+    [InlineData(Fz2, "1.1 1.2 2.1 3.1 4.1 5.1", "zones 1, 2 would leave 3 of 6", "1 voter", "[1,2]")]
+    public async Task Status_and_the_join_name_a_zone_that_could_not_be_replaced(
+        string paxi, string voters, string problem, string remedy, string json)
+    {
+        Run(paxi, voters);
+
+        await ExpectInStatusAsync($"However, the loss of {problem}");
+        await ExpectInStatusAsync($"Add at least {remedy} to the other zones.\n");
+        Assert.Equal(json, (await RunAsync("status --json")).Json.GetProperty("irreplaceable_zones").GetRawText());
+        Assert.Matches($"{problem}.* Add at least {remedy} ", Assert.Single(WarningsOfLastJoin(paxi, voters)));
+    }
+
+    [Theory]
+    [InlineData(Fz1, "1.1 1.2 2.1 3.1 2.2")]
+    [InlineData(Fz1, "1.1 2.1 1.2")]
+    [InlineData("algorithm = wpaxos", "1.1 2.1 3.1 1.2")]
+    [InlineData("", "1.1 2.1 3.1 1.2")]
+    [InlineData("", "1.1 1.2 1.3")]
+    public async Task Neither_warns_if_a_majority_remains_or_no_zone_may_fail(string paxi, string voters)
+    {
+        Run(paxi, voters);
+
+        Assert.DoesNotContain("majority", (await RunAsync("status")).Out, StringComparison.Ordinal);
+        Assert.False((await RunAsync("status --json")).Json.TryGetProperty("irreplaceable_zones", out _));
+        Assert.Empty(WarningsOfLastJoin(paxi, voters));
+    }
+
+    [Fact]
+    public async Task A_removal_names_a_zone_that_could_not_be_replaced()
+    {
+        Run(Fz1, "1.1 1.2 2.1 2.2 3.1");
+
+        var ran = await RunAsync("remove 2.2");
+
+        Assert.Equal(0, ran.Status);
+        Assert.Contains("warning: the loss of zone 1 would leave 2 of 4 voters", ran.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -102,13 +171,32 @@ public sealed class FaultToleranceTests : CommandLineSpec
         Assert.True(ran.Out.Contains(text, StringComparison.Ordinal), ran.Out + ran.Error);
     }
 
-    /// <summary>The command's own file has only the addresses.</summary>
-    private void Run(string paxi, int zones, int nodes)
+    private static IEnumerable<string> WarningsOfLastJoin(string paxi, string voters)
     {
-        var size = new SettingsOverrides { Zones = zones, Nodes = nodes };
-        Cluster.Settings = PaxiSettings.Parse("client", "paxi {}", size);
-        var files = Cluster.Settings.Ids.ToDictionary(static id => id, id => PaxiSettings.Parse(
-            "node", $"paxi {{\n{paxi}\n{_overrides.GetValueOrDefault($"{id}")}\n}}", size));
+        var settings = Parse(paxi, voters);
+        var newcomer = ReplicaId.Parse(voters.Split(' ')[^1]);
+        return JoinWarnings.For(
+            ProtocolList.Find(settings.Algorithm), settings, new Epoch(1, settings.Ids.Remove(newcomer)), [newcomer]);
+    }
+
+    private static PaxiSettings Parse(string paxi, string voters)
+    {
+        var addresses = voters.Split(' ').Select(static (id, index) => $"""
+            address."{id}" = "akka.tcp://paxi@127.0.0.1:{4211 + index}"
+            http-address."{id}" = "http://127.0.0.1:{8181 + index}"
+            """);
+        return PaxiSettings.Parse("node", $"paxi {{\n{paxi}\n{string.Join('\n', addresses)}\n}}");
+    }
+
+    private void Run(string paxi, int zones, int nodes) => Run(paxi, string.Join(
+        ' ', from zone in Enumerable.Range(1, zones) from node in Enumerable.Range(1, nodes) select $"{zone}.{node}"));
+
+    /// <summary>The command's own file has only the addresses.</summary>
+    private void Run(string paxi, string voters)
+    {
+        Cluster.Settings = Parse("", voters);
+        var files = Cluster.Settings.Ids.ToDictionary(
+            static id => id, id => Parse($"{paxi}\n{_overrides.GetValueOrDefault($"{id}")}", voters));
         Cluster.Replica = (port, path) =>
         {
             var id = Cluster.Settings.Replicas.Single(replica => replica.Rest!.Port == port).Id;
@@ -131,10 +219,13 @@ public sealed class FaultToleranceTests : CommandLineSpec
         };
     }
 
-    private static ReplicaStatus StatusOf(ReplicaId id, ImmutableArray<ReplicaId> voters) => new(
+    private ReplicaStatus StatusOf(ReplicaId id, ImmutableArray<ReplicaId> voters) => new(
         id, ReplicaState.Running, "",
         [
             new("epochs", [new("epoch", "1"), new("voters", string.Join(' ', voters))]),
-            new("links", [new("hears", string.Join(' ', voters))]),
+            new("links", [new("hears", string.Join(' ', voters.Where(peer => !IsCut(id, peer))))]),
         ]);
+
+    private bool IsCut(ReplicaId one, ReplicaId other) =>
+        _cut.Contains($"{one}-{other}") || _cut.Contains($"{other}-{one}");
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using Paxi.Actors.Administration;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
@@ -7,6 +8,12 @@ namespace Paxi.Node.Tests.Cli;
 /// <remarks>"n" and "y" stand for level 5 without and with the write limits of the store.</remarks>
 public sealed class UpgradeVerbTests : CommandLineSpec
 {
+    private const string Silent = "no answer";
+
+    /// <summary>What each replica reports; null for one that is too old to report it.</summary>
+    private readonly string?[] _releases = [Releases.Own, Releases.Own, Releases.Own];
+    private string _voters = "1.1 1.2 1.3";
+
     [Theory]
     [InlineData("000", true)]
     [InlineData("00-", false)]
@@ -44,6 +51,7 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     [InlineData("upgrade", "wpaxos", "5nn", 1)]
     [InlineData("upgrade", "kpaxos", "nnn", 1)]
     [InlineData("upgrade finish", "wpaxos", "yyy", 0)]
+    [InlineData("upgrade", "paxos", "---", 0)]
     [InlineData("upgrade start", "wpaxos", "000", 2)]
     public async Task Other_cases_request_no_change(string command, string algorithm, string levels, int status)
     {
@@ -54,30 +62,68 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("upgrade")]
-    [InlineData("upgrade finish")]
-    public async Task The_newest_level_is_not_reported_as_proof_that_every_voter_is_upgraded(string command)
+    [InlineData("upgrade", "paxos", "---")]
+    [InlineData("upgrade", "wpaxos", "yyy")]
+    [InlineData("upgrade finish", "paxos", "---")]
+    [InlineData("upgrade finish", "wpaxos", "yyy")]
+    [InlineData("upgrade finish", "wpaxos", "000")]
+    public async Task It_names_the_voters_that_may_run_another_release(string command, string algorithm, string levels)
     {
-        // Release 0.7.0 reports the same status as a later one.
-        Answer("wpaxos", "yyy");
-        var ran = await RunAsync(command);
+        Answer(algorithm, levels);
+        (string? Release, string Text)[] cases =
+            [(null, "0.8.0 or earlier runs on 1.3"), ("99.0.0", "99.0.0 runs on 1.3"), (Silent, "no answer from 1.3")];
+        foreach (var (release, text) in cases)
+        {
+            _releases[2] = release;
+            var ran = await RunAsync(command);
 
-        Assert.Equal(0, ran.Status);
-        Assert.DoesNotContain("The upgrade is finished", ran.Out, StringComparison.Ordinal);
-        Assert.Contains("nothing to finish", ran.Out, StringComparison.Ordinal);
+            Assert.Equal(1, ran.Status);
+            Assert.Contains($"the release of this command: {text}. ", ran.Error, StringComparison.Ordinal);
+            Assert.DoesNotContain("upgrade finish", (await RunAsync("status")).Out, StringComparison.Ordinal);
+        }
+
+        Assert.DoesNotContain(Cluster.Requests, IsChange);
+    }
+
+    [Theory]
+    [InlineData("1.1 1.2", null, 0)]
+    [InlineData("1.1 1.2", Silent, 0)]
+    [InlineData("1.1 1.2 1.4", null, 1)]
+    public async Task The_voters_count_and_not_the_replicas_of_the_file(string voters, string? last, int status)
+    {
+        (_voters, _releases[2]) = (voters, last);
+        Answer("paxos", "---");
+
+        Assert.Equal(status, (await RunAsync("upgrade")).Status);
+    }
+
+    [Theory]
+    [InlineData("1.0.0", "Release: 1.0.0.", "1.0.0")]
+    [InlineData(Silent, "Release: 1.0.0 at 1.1, 1.2.", null)]
+    [InlineData(null, "Releases differ: 1.0.0 at 1.1, 1.2; 0.8.0 or earlier at 1.3.", "0.8.0 or earlier")]
+    public async Task The_status_shows_each_release(string? last, string line, string? inJson)
+    {
+        (_releases[0], _releases[1], _releases[2]) = ("1.0.0", "1.0.0", last);
+        Answer("paxos", "---");
+
+        Assert.Contains($"\n{line}\n", (await RunAsync("status")).Out, StringComparison.Ordinal);
+        var replicas = (await RunAsync("status --json")).Json.GetProperty("replicas");
+        Assert.Equal(inJson, replicas[2].GetProperty("release").GetString());
     }
 
     private static bool IsChange(string request) => request.Contains("upgrade=finish", StringComparison.Ordinal);
 
-    private static string Roles(char level) => $$"""
-        "epochs": { "epoch": "1", "voters": "1.1 1.2 1.3", "level": "{{(char.IsLetter(level) ? '5' : level)}}" }
+    private string Roles(char level) => $$"""
+        "epochs": { "epoch": "1", "voters": "{{_voters}}", "level": "{{(char.IsLetter(level) ? '5' : level)}}" }
         """
         + (char.IsLetter(level) ? $$""", "gateway": { "write_limits": "{{(level == 'y' ? "yes" : "no")}}" }""" : "");
 
     private void Answer(string algorithm, string levels, HttpStatusCode code = HttpStatusCode.OK) =>
-        Cluster.Replica = (port, path) => path != "/status" ? (code, "the reason") : (HttpStatusCode.OK, $$"""
+        Cluster.Replica = (port, path) => _releases[port - 8181] == Silent ? null
+            : path != "/status" ? (code, "the reason") : (HttpStatusCode.OK, $$"""
             {
               "id": "1.{{port - 8180}}", "algorithm": "{{algorithm}}", "state": "running", "reason": "", "members": [],
+              {{(_releases[port - 8181] is { } release ? $"\"release\": \"{release}\"," : "")}}
               "roles": { {{Roles(levels[port - 8181])}} }
             }
             """);

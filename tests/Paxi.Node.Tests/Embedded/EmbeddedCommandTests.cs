@@ -46,6 +46,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await shop.StartAsync();
 
         await ExpectAsync(0, "3 of 3", $"status --timeout 60 --at {shop.At}");
+        await ExpectAsync(0, $"Every voter runs {Releases.Own}", $"upgrade --at {shop.At}");
         await ExpectAsync(0, "paxi quota", $"quota 64m --at akka.tcp://shop@{shop.At}");
         await SetAsync(shop, "cart", "tea");
         await ExpectAsync(0, "tea", $"get cart --at {shop.At.Replace("127.0.0.1", "localhost")}");

@@ -247,7 +247,7 @@ public sealed class RivalTests : IDisposable
     [Theory]
     [InlineData(3, "epochs.changes = off", "paxi.epochs.changes")]
     [InlineData(2, "", "too few to give it a vote")]
-    [InlineData(2, "", "Save it with `paxi backup FILE --read any --id ")]
+    [InlineData(2, "", "save it with `paxi backup FILE`")]
     public void A_replica_that_cannot_get_a_vote_reports_the_reason(int nodes, string settings, string reason)
     {
         var cluster = Make(nodes, settings: settings);
@@ -258,6 +258,28 @@ public sealed class RivalTests : IDisposable
         cluster.Node(s_second).Start();
         Run(20);
         Assert.Contains(reason, cluster.StatusOf(s_second)!.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Replicas_that_a_serving_quorum_cannot_admit_suggest_no_lossy_backup_and_no_bootstrap()
+    {
+        var cluster = Make(nodes: 4, settings: "quorum { q1 = 3, q2 = 2 }, bootstrap = off");
+        cluster.Start();
+        Run(5);
+        ReplicaId[] lost = [.. cluster.Replicas.TakeLast(2)];
+        foreach (var id in lost)
+        {
+            Lose(id);
+            cluster.Joining.Add(id);
+            cluster.Node(id).Start();
+        }
+
+        Run(20);
+        Assert.All(lost.Select(id => cluster.StatusOf(id)!.Reason), static reason =>
+        {
+            Assert.Contains("too few to give it a vote", reason, StringComparison.Ordinal);
+            Assert.DoesNotMatch("--read any|--data|--bootstrap", reason);
+        });
     }
 
     private SimulatedCluster Make(int nodes, bool isNew = false, string settings = "") => _cluster =

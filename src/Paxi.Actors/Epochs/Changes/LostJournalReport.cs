@@ -9,9 +9,8 @@ namespace Paxi.Actors.Epochs.Changes;
 internal sealed class LostJournalReport(
     IEpochState state, EpochOptions options, IJournalStore store, bool changesMembers, MemberJournals journals)
 {
-    private string BootstrapAdvice => "To bootstrap a new cluster without the old data, stop all replicas, "
-        + (store.IsVolatile ? "" : "move every data directory aside, ")
-        + (options.MayBootstrap ? "and start them" : "and start them with --bootstrap on");
+    private string FreshStart =>
+        $"stop all replicas, {(store.IsVolatile ? "" : "move every data directory aside, ")}and start them";
 
     /// <param name="past">An epoch in which the replica votes with another journal.</param>
     /// <param name="refusal">Why a voter has refused to replace the journal; null if none has.</param>
@@ -24,17 +23,20 @@ internal sealed class LostJournalReport(
         ReplicaId[] left = [.. past.Voters.Where(voter => voter != state.Self && !journals.HasLost(voter, cluster))];
         if (left.Length == 0)
         {
-            return $"all other voters have lost theirs too, so none is left to give it a vote. {BootstrapAdvice}";
+            return $"all other voters have lost theirs too, so none is left to give it a vote. "
+                + $"To bootstrap a new cluster without the old data, {FreshStart}"
+                + (options.MayBootstrap ? "" : " with --bootstrap on");
         }
 
+        // The voters that are left may still be a quorum of the protocol, and serve. So this names neither a lossy
+        // backup nor the option that permits a bootstrap.
         if (2 * left.Length <= past.Voters.Length)
         {
             return $"of its voters only {string.Join(", ", left)} {(left.Length == 1 ? "is" : "are")} left, "
-                + "too few to give it a vote. The cluster can recover only if a lost journal is found. "
-                + $"The data on {string.Join(", ", left)} may be the last copy, so keep it. "
-                + $"Save it with `paxi backup FILE --read any --id {left[0]}`, "
-                + "or with `paxi backup FILE --data DIR` if that replica is stopped, "
-                + $"and restore it into a new cluster. {BootstrapAdvice}";
+                + "too few to give it a vote. Unless a lost journal is found, the cluster must be rebuilt. "
+                + $"The data on {string.Join(", ", left)} may be the last copy, so keep it. Stop the clients, and "
+                + "save it with `paxi backup FILE`, which names the alternatives if there is no quorum. "
+                + $"Only then {FreshStart} as a new cluster, into which you restore the backup";
         }
 
         if (!changesMembers)

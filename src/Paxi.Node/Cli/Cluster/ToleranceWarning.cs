@@ -9,7 +9,10 @@ using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Cluster;
 
-/// <summary>Warns if a removal has lowered the fault tolerance that the cluster has while all voters run.</summary>
+/// <summary>
+/// Warns if a removal has lowered the fault tolerance that the cluster has while all voters run, or leaves a zone that
+/// could not be replaced.
+/// </summary>
 /// <param name="staying">The voters that answer and are not removed.</param>
 internal sealed class ToleranceWarning(CliContext context, ReplicaApi rest, ReplicaAddress[] staying)
 {
@@ -28,7 +31,13 @@ internal sealed class ToleranceWarning(CliContext context, ReplicaApi rest, Repl
         if (status == ExitStatus.Good)
         {
             // The removal of a lost zone can change the rules. An interrupt must not hide that it has succeeded.
-            Print(before, await ReadAsync(protocol, settings, voters.RemoveRange(removed), CancellationToken.None));
+            var left = voters.RemoveRange(removed);
+            var after = await ReadAsync(protocol, settings, left, CancellationToken.None);
+            Print(before, after);
+            if (IrreplaceableZones.Find(protocol, left, after) is { } zones)
+            {
+                context.Error.WriteLine($"warning: {zones.Warning}");
+            }
         }
 
         return status;
@@ -42,12 +51,12 @@ internal sealed class ToleranceWarning(CliContext context, ReplicaApi rest, Repl
                       group rule by $"{rule.Description} (before: {earlier.Description})";
         foreach (var alike in lowered)
         {
-            context.Error.WriteLine($"warning: the fault tolerance{FaultTolerance.Scope(alike, after)} is now "
+            context.Error.WriteLine($"warning: the fault tolerance{QuorumCheck.Scope(alike, after)} is now "
                 + $"{alike.Key}; add voters to restore it");
         }
     }
 
-    /// <summary>Empty if it cannot be determined.</summary>
+    /// <summary>Empty if another change has overtaken this one, so that the rules do not fit these voters.</summary>
     private async Task<FaultTolerance[]> ReadAsync(
         IProtocol protocol, PaxiSettings settings, ImmutableArray<ReplicaId> voters, CancellationToken cancellation)
     {
@@ -56,15 +65,6 @@ internal sealed class ToleranceWarning(CliContext context, ReplicaApi rest, Repl
             : [];
         var placement = answers.Select(static answer => PlacementStatus.Parse(answer.Body ?? ""))
             .MaxBy(static status => status?.Epoch)?.Current.Read().Placement;
-        try
-        {
-            var inSync = protocol.LeavesOutAfter(settings.Section) is null ? [] : voters;
-            return FaultTolerance.Of(new ClusterQuorums(protocol, settings.Section, voters, inSync, placement), voters);
-        }
-        catch (ArgumentException)
-        {
-            // Another change has overtaken this one, so the rules do not fit these voters.
-            return [];
-        }
+        return FaultTolerance.AtBest(protocol, settings.Section, voters, placement);
     }
 }

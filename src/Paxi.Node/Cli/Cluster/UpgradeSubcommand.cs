@@ -1,11 +1,15 @@
 using System.CommandLine;
+using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli.Cluster;
 
-/// <summary><c>paxi upgrade finish</c> lets an upgraded cluster use the formats of this release.</summary>
+/// <summary>
+/// <c>paxi upgrade</c> checks that all voters run this release, and <c>finish</c> then lets them use its formats.
+/// </summary>
 internal static class UpgradeSubcommand
 {
     private const string Name = "upgrade";
@@ -20,11 +24,12 @@ internal static class UpgradeSubcommand
         {
             Notes =
             [
+                "Every voter must be running the release of this command. It names those that do not.",
                 "An upgraded cluster of wpaxos, m2paxos or kpaxos keeps the earlier formats until you finish. "
-                + "Every voter must be running this release. Afterwards, no replica can be rolled back. "
-                + "Other protocols have nothing to finish.",
+                + "Afterwards, no replica can be rolled back. Other protocols have nothing to finish.",
                 "Run it on a voter's machine, unless the cluster sets paxi.epochs.changes = on or paxi.admin = on.",
-                "Exit status: 0 nothing is left to finish, 1 the upgrade is not finished, 3 unknown whether it is.",
+                "Exit status: 0 every voter runs this release and nothing is left to finish, 1 the upgrade is not "
+                + "finished or a voter does not answer, 3 unknown whether it is finished.",
             ],
             Arguments = { action },
             Options = { config, json },
@@ -49,33 +54,43 @@ internal static class UpgradeSubcommand
         IClusterAccess cluster, bool finishes, CancellationToken cancellation)
     {
         var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+        if (status.VotersOfOtherReleases is [_, ..] others)
+        {
+            return new(ChangeOutcome.Refused, $"every voter must run {Releases.Own}, the release of this command: "
+                + $"{Describe(others)}. Start them with this release, or use the command of the new release");
+        }
+
+        var upgraded = $"Every voter runs {Releases.Own}";
         var unfinished = status.VotersWithoutWriteLimits;
         if (unfinished is [] && status.NewestEpoch?.Epoch.Level >= Epoch.NewestLevel)
         {
-            // Several releases can have the same level, and the status does not name a replica's release.
-            return new(ChangeOutcome.Done, "The cluster already has the newest feature level, so there is nothing to "
-                + "finish. To see which release a replica runs, run `paxi --version` on its machine.");
+            return new(ChangeOutcome.Done, $"{upgraded} at the newest feature level, so there is nothing to finish.");
         }
 
         var drivers = unfinished is [] ? status.UpgradedVoters : unfinished;
         if (drivers is [])
         {
-            var hasLevels = KnownProtocols.Named(status.Algorithm) is { Promises.PlacementRules: true };
-            return status.Answering > 0 && !hasLevels
-                ? new(ChangeOutcome.Done, $"{ValueText.Escape(status.Algorithm)} has nothing to finish.")
-                : new(ChangeOutcome.Refused, "no upgraded voter answers; start every voter with this release first");
+            return KnownProtocols.Named(status.Algorithm) is { Promises.PlacementRules: true }
+                ? new(ChangeOutcome.Refused, "no voter reports its feature level yet; wait until they have started")
+                : new(ChangeOutcome.Done,
+                    $"{upgraded}, and {ValueText.Escape(status.Algorithm)} has nothing to finish.");
         }
 
         if (!finishes)
         {
-            return new(ChangeOutcome.Refused, "the upgrade is not finished; this release runs on "
-                + $"{string.Join(", ", drivers)}. When that is every voter, run `paxi {Name} {Finish}`");
+            return new(ChangeOutcome.Refused, $"every voter runs {Releases.Own}, but the upgrade is not finished. "
+                + $"When you no longer need a rollback, run `paxi {Name} {Finish}`");
         }
 
         var result = await new ChangeRequest(cluster, $"upgrade={Finish}") { Body = "" }
             .SendAsync(drivers, cancellation);
         return result.Outcome == ChangeOutcome.Done ? new(ChangeOutcome.Done, "The upgrade is finished.") : result;
     }
+
+    private static string Describe((ReplicaId Id, string? Release)[] voters) => string.Join(
+        "; ",
+        voters.GroupBy(static voter => voter.Release, static voter => voter.Id).Select(static same =>
+            $"{(same.Key is null ? "no answer from" : $"{same.Key} runs on")} {string.Join(", ", same)}"));
 
     private static void Print(CliContext context, string text, bool isJson)
     {

@@ -1,11 +1,12 @@
 using System.Text.Json;
 using Paxi.Actors;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli.Screens;
 
-/// <summary>The part of <c>status</c> about the fault tolerance and the settings of the whole cluster.</summary>
+/// <summary>The part of <c>status</c> about the fault tolerance, settings and releases of the cluster.</summary>
 internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings)
 {
     /// <summary>With two zones, the writes of fz = 1 need both.</summary>
@@ -17,9 +18,15 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
 
     private IReadOnlyList<ReplicaId> Voters => status.NewestEpoch?.Epoch.Voters ?? [];
 
+    private FaultTolerance[] Tolerance => field ??= _quorum?.FindTolerance() ?? [];
+
+    private IrreplaceableZones? Irreplaceable => KnownProtocols.Named(status.Algorithm) is { } protocol
+        ? IrreplaceableZones.Find(protocol, Voters, Tolerance)
+        : null;
+
     public void Print(CliContext context)
     {
-        foreach (var line in ToleranceLines().Concat(SettingsLines()))
+        foreach (var line in ToleranceLines().Concat(ReleaseLines()).Concat(SettingsLines()).Concat(ClaimLines()))
         {
             context.Out.WriteLine($"\n{Styled.Wrap(context, line)}");
         }
@@ -27,11 +34,24 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
 
     public void WriteJson(Utf8JsonWriter json)
     {
-        if (_quorum?.FindTolerance() is [_, ..] rules)
+        if (Tolerance is [_, ..] rules)
         {
             json.WritePropertyName("fault_tolerance");
             JsonSerializer.Serialize(json, rules.Select(
                 static rule => new { prefix = rule.Prefix, zones = rule.Zones.Count, voters = rule.Voters.Count }));
+        }
+
+        if (Irreplaceable is { } irreplaceable)
+        {
+            json.WritePropertyName("irreplaceable_zones");
+            JsonSerializer.Serialize(json, irreplaceable.Zones);
+        }
+
+        if (settings.IdClaims is [_, ..] claims)
+        {
+            json.WritePropertyName("id_claims");
+            JsonSerializer.Serialize(
+                json, claims.Select(static claim => new { id = claim.Id.ToString(), address = claim.Node.ToString() }));
         }
 
         if (settings.FindDifferences() is [_, ..] differences)
@@ -46,20 +66,44 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
 
     private IEnumerable<string> ToleranceLines()
     {
-        if (_quorum?.FindTolerance() is not [_, ..] rules)
+        if (Tolerance is not [_, ..] rules)
         {
             yield break;
         }
 
-        var title = _quorum.Missing.Count == 0 ? "Fault tolerance" : "Remaining fault tolerance";
+        var title = _quorum is { Missing: [], CutLinks: [] } ? "Fault tolerance" : "Remaining fault tolerance";
         foreach (var alike in rules.GroupBy(static rule => rule.Description))
         {
             var advice = alike.Contains(rules[^1]) && CanRaiseZoneFaults()
                 ? " To survive a zone's failure, put grid.fz = 1 in a file, and run `paxi placement apply FILE`."
                 : "";
-            yield return $"{title}{FaultTolerance.Scope(alike, rules)}: {alike.Key}.{advice}";
+            yield return $"{title}{QuorumCheck.Scope(alike, rules)}: {alike.Key}.{advice}";
+        }
+
+        if (Irreplaceable is { } irreplaceable)
+        {
+            yield return $"However, {irreplaceable.Warning}.";
         }
     }
+
+    private IEnumerable<string> ReleaseLines()
+    {
+        var releases = status.Replicas.Where(static line => line.Release is not null)
+            .GroupBy(static line => line.Release, static line => line.Id).ToArray();
+        var each = string.Join("; ", releases.Select(static same => $"{same.Key} at {string.Join(", ", same)}"));
+        if (releases is [var only])
+        {
+            yield return $"Release: {(only.Count() == status.Replicas.Length ? only.Key : each)}.";
+        }
+        else if (releases.Length > 1)
+        {
+            yield return $"Releases differ: {each}.";
+        }
+    }
+
+    private IEnumerable<string> ClaimLines() => settings.IdClaims.Select(static claim =>
+        $"Duplicate ID: a node at {ValueText.Escape(claim.Node.ToString())} has recently tried to start as "
+        + $"{claim.Id}, which is running. Stop that node and disable its service, or give it another ID.");
 
     private bool CanRaiseZoneFaults()
     {

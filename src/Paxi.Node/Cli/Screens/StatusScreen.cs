@@ -196,6 +196,7 @@ internal static class StatusScreen
                 }
 
                 ReplicaQuota.WriteJson(json, replica);
+                json.WriteString("release", replica.Release);
                 json.WriteString("cluster", replica.Cluster);
                 json.WriteString("address", replica.Replica.Remote.ToString());
                 json.WriteString("http_address", replica.Replica.Rest?.GetLeftPart(UriPartial.Authority));

@@ -27,6 +27,7 @@ namespace Paxi.Remoting.Transport.Admission;
 /// a change of the retention, a bump of the revision            read, write and members
 /// a command of a user who is limited to some keys              see CommandAccess
 /// traces, Identify, the epoch, the shared configuration        any permission
+/// the claim of a replica's ID by a starting node               any permission
 /// the status                                                   monitor or read
 /// a change of the members                                      members
 /// a fault                                                      faults
@@ -79,16 +80,19 @@ internal sealed partial class ClientFilter(
             throw new WireFormatException($"a message to {path}");
         }
 
+        var isForRoster = path.Contains("/roster", StringComparison.Ordinal);
         var (passed, answer) = payload switch
         {
             { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "Q" } => CheckRequests(payload),
             { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "T" } =>
                 (HasAnyPermission ? payload : null, null),
             { Serializer: HyperionSerializer.FixedIdentifier } => CheckControlMessage(payload with { Manifest = "" }),
-            { Serializer: ByteArrays, Bytes.IsEmpty: false } when path.Contains("/roster", StringComparison.Ordinal) =>
+            { Serializer: ByteArrays, Bytes.IsEmpty: false } when isForRoster =>
                 CheckAdminRequest(payload with { Manifest = "" }),
             { Serializer: Miscellaneous, Manifest: "ID" } => (MayAny() ? Identify(payload) : null, null),
             { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) =>
+                (MayAny() ? payload : null, null),
+            { Serializer: Primitives } when isForRoster && payload.Bytes.Span.StartsWith("claim "u8) =>
                 (MayAny() ? payload : null, null),
             _ =>
                 throw new WireFormatException($"a message '{payload.Manifest}' of the serializer {payload.Serializer}"),

@@ -1,7 +1,8 @@
-using Paxi.Actors;
-using Paxi.Actors.Replicas;
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Paxi.Actors.Epochs;
 
-namespace Paxi.Node.Diagnosis;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>How many zones or voters may fail, whichever they are.</summary>
 /// <param name="IsExact">False if larger failures were not examined, because there are too many of them.</param>
@@ -30,27 +31,40 @@ internal sealed record FaultTolerance(string Prefix, FailureCount Zones, Failure
     };
 
     /// <summary>One result for each rule, with the default rule last.</summary>
-    /// <param name="available">The voters that have not failed yet.</param>
     /// <exception cref="ArgumentException">The settings do not fit the voters.</exception>
-    public static FaultTolerance[] Of(ClusterQuorums quorums, IReadOnlyList<ReplicaId> available) =>
+    public static FaultTolerance[] Of(ClusterQuorums quorums, RunningVoters running) =>
         quorums.Rules.IsEmpty
-            ? [Of("", available, quorums.SurvivesWith)]
-            : [.. quorums.Rules.Select(rule => Of(rule.Prefix, available, rule.Quorums.HasBothQuorums))];
+            ? [Of("", running, quorums.SurvivesWith)]
+            : [.. quorums.Rules.Select(rule => Of(rule.Prefix, running, rule.Quorums.HasBothQuorums))];
 
-    /// <summary>Names the keys of some rules, as in <c> for keys under "a/"</c>; empty if those are all keys.</summary>
-    public static string Scope(IEnumerable<FaultTolerance> some, FaultTolerance[] all)
+    /// <summary>The tolerance while all voters run and are connected; empty if the rules do not fit them.</summary>
+    /// <param name="settings">The section <c>paxi</c>.</param>
+    public static FaultTolerance[] AtBest(
+        IProtocol protocol, Config settings, ImmutableArray<ReplicaId> voters, Placement? placement)
     {
-        var names = some.Select(static rule => QuorumCheck.NameOf(rule.Prefix)).ToList();
-        return names.Count == all.Length ? "" : $" for {string.Join(", ", names)}";
+        try
+        {
+            var inSync = protocol.LeavesOutAfter(settings) is null ? [] : voters;
+            var quorums = new ClusterQuorums(protocol, settings, voters, inSync, placement);
+            return Of(quorums, new RunningVoters(voters, static (_, _) => true));
+        }
+        catch (ArgumentException)
+        {
+            return [];
+        }
     }
 
     public bool IsBelow(FaultTolerance other) => Zones.IsBelow(other.Zones) || Voters.IsBelow(other.Voters);
 
-    private static FaultTolerance Of(
-        string prefix, IReadOnlyList<ReplicaId> available, Func<HashSet<ReplicaId>, bool> serves) => new(
-        prefix,
-        Count([.. available.GroupBy(static voter => voter.Zone)], serves),
-        Count([.. available.Chunk(1)], serves));
+    private static FaultTolerance Of(string prefix, RunningVoters running, Func<HashSet<ReplicaId>, bool> isQuorum)
+    {
+        return new(
+            prefix,
+            Count([.. running.Ids.GroupBy(static voter => voter.Zone)], Serves),
+            Count([.. running.Ids.Chunk(1)], Serves));
+
+        bool Serves(HashSet<ReplicaId> survivors) => running.HaveQuorum(survivors, isQuorum);
+    }
 
     /// <param name="units">The groups of voters that fail together.</param>
     private static FailureCount Count(IEnumerable<ReplicaId>[] units, Func<HashSet<ReplicaId>, bool> serves)

@@ -1,0 +1,14 @@
+using System.Reflection;
+
+namespace Paxi.Actors.Administration;
+
+/// <summary>The names of releases, as the status shows them.</summary>
+internal static class Releases
+{
+    /// <summary>Stands for the release of a replica that reports none.</summary>
+    public const string Unreported = "0.8.0 or earlier";
+
+    /// <summary>The version of this build, without its commit.</summary>
+    public static string Own { get; } = typeof(Releases).Assembly
+        .GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "0";
+}
