@@ -185,7 +185,7 @@ public sealed class FaultToleranceTests : CommandLineSpec
             address."{id}" = "akka.tcp://paxi@127.0.0.1:{4211 + index}"
             http-address."{id}" = "http://127.0.0.1:{8181 + index}"
             """);
-        return PaxiSettings.Parse("node", $"paxi {{\n{paxi}\n{string.Join('\n', addresses)}\n}}");
+        return PaxiSettings.Parse("node", $"paxi {{\n{paxi}\n{string.Join('\n', addresses)}\n}}", new());
     }
 
     private void Run(string paxi, int zones, int nodes) => Run(paxi, string.Join(

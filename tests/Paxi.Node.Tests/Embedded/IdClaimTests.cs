@@ -25,8 +25,8 @@ public sealed class IdClaimTests : CommandLineSpec
     public void A_claim_survives_its_text()
     {
         var claims = Gen.Select(
-            Gen.UShort[1, ushort.MaxValue], Gen.UShort[1, ushort.MaxValue], Gen.OneOfConst("akka.tcp", "akka.ssl.tcp"),
-            Gen.OneOfConst("paxi", "my-Shop_1"), Gen.OneOfConst("10.0.0.1", "[::1]", "node-1.example"),
+            Gen.UShort[1, ushort.MaxValue], Gen.UShort[1, ushort.MaxValue], Gen.OneOf("akka.tcp", "akka.ssl.tcp"),
+            Gen.OneOf("paxi", "my-Shop_1"), Gen.OneOf("10.0.0.1", "[::1]", "node-1.example"),
             Gen.Int[1, ushort.MaxValue],
             static (zone, node, protocol, system, host, port) =>
                 new IdClaim(new ReplicaId(zone, node), new Address(protocol, system, host, port)));
@@ -39,10 +39,10 @@ public sealed class IdClaimTests : CommandLineSpec
     {
         string[] noise = [.. Enumerable.Repeat("", 20), " ", "\n", "\u001b", "é", ".", ":", "@", "[", "99999999999"];
         var texts = Gen.Select(
-            Gen.OneOfConst("claim ", "claim ", "claim", "Claim ", ""), Gen.OneOfConst("1.1 ", "1.1 ", "0.0 ", "1 ", ""),
-            Gen.OneOfConst("akka.tcp://paxi@", "akka.ssl.tcp://a@", "http://", ""),
-            Gen.OneOfConst("a", "A.b", "7", "[::1]", "-", ""), Gen.OneOfConst(":1", ":1", ":0", ":65536", ""),
-            Gen.OneOfConst(noise).Array[5],
+            Gen.OneOf("claim ", "claim ", "claim", "Claim ", ""), Gen.OneOf("1.1 ", "1.1 ", "0.0 ", "1 ", ""),
+            Gen.OneOf("akka.tcp://paxi@", "akka.ssl.tcp://a@", "http://", ""),
+            Gen.OneOf("a", "A.b", "7", "[::1]", "-", ""), Gen.OneOf(":1", ":1", ":0", ":65536", ""),
+            Gen.OneOf(noise).Array[5],
             static (word, id, scheme, host, port, extra) =>
                 word + extra[0] + id + extra[1] + scheme + extra[2] + host + extra[3] + port + extra[4]);
         var parsed = 0;

@@ -14,20 +14,13 @@ internal sealed class ServerMachine(ReplicaId id, string data) : Machine(id, dat
     private static readonly TimeSpan s_probeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Uri _rest = new($"http://127.0.0.1:{FreePorts.Take(1)[0]}");
-    private CancellationTokenSource? _stop;
+    
+    /// <summary>Ends the current run; null if there is none.</summary>
+    private Func<Task>? _stop;
 
     public override bool HasEnded => _stop is not null && Run.IsCompleted;
 
-    public override async Task StopAsync()
-    {
-        using var stop = _stop;
-        _stop = null;
-        if (stop is not null)
-        {
-            await stop.CancelAsync();
-            await Task.WhenAny(Run).WaitAsync(Timeout);
-        }
-    }
+    public override Task StopAsync() => Interlocked.Exchange(ref _stop, null)?.Invoke() ?? Task.CompletedTask;
 
     public override async Task<bool> IsReadyAsync() => await ProbeAsync("/health") is not null;
 
@@ -48,8 +41,14 @@ internal sealed class ServerMachine(ReplicaId id, string data) : Machine(id, dat
         var overrides = new SettingsOverrides { Data = Data, Bootstrap = setup.RequestsBootstrap ? "on" : null };
         var settings = PaxiSettings.Parse("node.hocon", FileOf(setup), overrides);
         var join = setup.JoinsThrough is { } member ? AddressOf(member) : null;
-        _stop = new CancellationTokenSource();
-        return NodeHost.RunServerAsync(settings, Id, join, log, _stop.Token);
+        var source = new CancellationTokenSource();
+        _stop = async () =>
+        {
+            await source.CancelAsync();
+            await Task.WhenAny(Run).WaitAsync(Timeout);
+            source.Dispose();
+        };
+        return NodeHost.RunServerAsync(settings, Id, join, log, source.Token);
     }
 
     protected override Task<string?> DescribeClusterAsync() => ProbeAsync("/members?with=configuration");
