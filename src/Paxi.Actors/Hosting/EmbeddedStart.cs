@@ -113,9 +113,10 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
             ? DependencyResolver.For(system).Resolver.GetService<IHostApplicationLifetime>()
             : null;
 
-        // A restart may leave a question running, so the source lasts as long as the actor system.
+        // A restart may leave a question running, so the source lasts as long as the actor system. Terminate awaits
+        // only the callback that was registered last, which must be the one that closes the journal.
         var stopping = CancellationTokenSource.CreateLinkedTokenSource(lifetime?.ApplicationStopping ?? default);
-        system.RegisterOnTermination(stopping.Cancel);
+        _ = system.WhenTerminated.ContinueWith(_ => stopping.Cancel(), TaskScheduler.Default);
         var planning = Task.Run(() => planner.PlanAsync(stopping.Token));
         Task.WaitAny(planning, system.WhenTerminated);
         return planning.GetAwaiter().GetResult();

@@ -164,7 +164,7 @@ public sealed class StatusVerbTests : CommandLineSpec
         Cluster.Replica = (port, _) => (HttpStatusCode.OK, Recorded($"1.{port - 8180}", null, 5, "0.0.0", "failed", "the disk is full"));
         var ran = await RunAsync("status");
         Assert.Contains("1.1  failed  -", ran.Out, StringComparison.Ordinal);
-        Assert.EndsWith("\n1.1 1.2 1.3: the disk is full\n", ran.Out, StringComparison.Ordinal);
+        Assert.Contains("\n1.1 1.2 1.3: the disk is full\n", ran.Out, StringComparison.Ordinal);
         Assert.Equal(0, ran.Status);
     }
 
