@@ -25,7 +25,7 @@ internal static class BootstrapRule
     public static BootstrapVerdict Alone(ReplicaAddress self, IEnumerable<SeedAnswer> answers, bool isRequested)
     {
         var doubts = answers.Where(answer => answer.Replica?.Remote.Equals(self.Remote) != true
-            && (isRequested ? answer.State == SeedState.Starting : answer.MayHaveData)).ToList();
+            && (isRequested ? answer.State is SeedState.Starting or SeedState.Listening : answer.MayHaveData)).ToList();
         return new BootstrapVerdict([self], doubts.Count == 0 ? null : MayHaveData(doubts));
     }
 

@@ -97,8 +97,9 @@ internal sealed class BootstrapSearch(
             var verdict = BootstrapRule.Together(
                 _self, listed, [.. ownEntries.Select(entry => SeedAnswer.Of(entry, published)), .. answers]);
 
-            // The others need this node's agreement, so one that is called stops them all.
-            published = caller is not null ? undecided : verdict.Voters.IsEmpty ? published : Describe(verdict.Voters);
+            // The others need this node's agreement, so one that is called, or may still be, stops them all.
+            published = caller is not null || !hasListened ? undecided
+                : verdict.Voters.IsEmpty ? published : Describe(verdict.Voters);
             network.Publish(published);
             if (hasListened && caller is not null)
             {
@@ -108,7 +109,7 @@ internal sealed class BootstrapSearch(
             {
                 Report($"{verdict.Obstacle}. All initial voters must run with the same seed nodes and settings.");
             }
-            else if (++agreed >= AgreedRounds && hasListened)
+            else if (hasListened && ++agreed >= AgreedRounds)
             {
                 log.Inform($"{_self.Id} found none; bootstrapping a new cluster of "
                     + string.Join(", ", verdict.Voters.Select(static voter => voter.Id)));

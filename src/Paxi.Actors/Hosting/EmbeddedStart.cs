@@ -82,10 +82,11 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
         var request = new StartRequest(settings, options.Protocol, self, StartTerms.OfApplication)
         {
             IsJoinRequested = options.Joins,
+            HasDirectory = options.Store is null,
         };
         if (FollowsSeeds(settings))
         {
-            var saved = options.Store is null ? new ClusterInfoFile(settings, self, static _ => { }).Read() : null;
+            var saved = request.HasDirectory ? new ClusterInfoFile(settings, self, static _ => { }).Read() : null;
             var (state, stored) = StartFacts.Read(journal.Value, self.Id);
             var namesPeer = ClusterInfoFile.PeersAfterMove(saved, self).Any(Seeds.Contains);
             request = request with

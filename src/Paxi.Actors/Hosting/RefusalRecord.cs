@@ -39,8 +39,12 @@ internal sealed class RefusalRecord(string? path)
     public Address? Holder => After(Taken) is { } text ? Contact.FindActorSystem(text)?.Remote : null;
 
     /// <summary>With a journal in memory, every start is a replacement, and nothing is written to the disk.</summary>
-    public static RefusalRecord Of(PaxiSettings settings, ReplicaId self) => new(
-        settings.Journal == JournalKind.Memory ? null : Path.Combine(settings.DataDirectory, $"{self}.refused"));
+    public static RefusalRecord Of(PaxiSettings settings, ReplicaId self, bool hasDirectory) => new(
+        hasDirectory && settings.Journal != JournalKind.Memory
+            ? Path.Combine(settings.DataDirectory, $"{self}.refused")
+            : null);
+
+    public void Clear(Action<string> warn) => Store(null, warn);
 
     public void SetHolder(Address holder, Action<string> warn) => Store($"{Taken}{holder}\n", warn);
 

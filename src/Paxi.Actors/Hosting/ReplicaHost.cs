@@ -212,7 +212,7 @@ internal sealed class ReplicaHost : IReplicaObserver
 
     private async Task WatchIdAsync(ActorSystem system)
     {
-        var record = RefusalRecord.Of(_settings, _self.Id);
+        var record = RefusalRecord.Of(_settings, _self.Id, hasDirectory: _file is not null);
         var check = new TakenIdCheck(_self, _plan.Terms.Id, record, new NodeQuestions(system).AskAsync, _log.Warn);
         var end = Task.WhenAny(Vote.Began, system.WhenTerminated);
         if (await UntilAsync(end, ended => check.WatchAsync(Nodes, ended), default).ConfigureAwait(false)

@@ -20,7 +20,7 @@ internal sealed class StartPlanner
     {
         (_request, _network, _log, _self) = (request, network, log, request.Self);
         _facts = request.Facts();
-        _record = RefusalRecord.Of(request.Settings, _self.Id);
+        _record = RefusalRecord.Of(request.Settings, _self.Id, request.HasDirectory);
         TakenId = new TakenIdCheck(_self, request.Terms.Id, _record, network.ProbeAsync, log.Warn);
     }
 
@@ -43,7 +43,11 @@ internal sealed class StartPlanner
             await TakenId.RequireNoRecordAsync(cancellation).ConfigureAwait(false);
         }
 
-        if (_facts is { Journal: JournalState.Empty, ListsCluster: false } && _request.Terms.HasSeedNodes
+        if (_facts.Journal != JournalState.Empty)
+        {
+            _record.ClearCaller(_log.Warn);
+        }
+        else if (!_facts.ListsCluster && _request.Terms.HasSeedNodes
             && StartAdvice.ForAddress(_self.Id, _self.Remote, _request.Seeds!.All.Select(static seed => seed.Host))
                 is { } unstable)
         {
@@ -278,6 +282,12 @@ internal sealed class StartPlanner
 
         if ((_network.FindCaller([]) ?? _record.Caller) is { } caller)
         {
+            // A later start may have --bootstrap on, and find the members down.
+            if (MayRecommendBootstrap())
+            {
+                _record.SetCaller(caller, _log.Warn);
+            }
+
             return StartAdvice.ForCaller(_self.Id, caller, _request.Terms);
         }
 

@@ -37,6 +37,9 @@ internal sealed record StartRequest(PaxiSettings Settings, IProtocol Protocol, R
     /// <summary>Read only for a replica with <see cref="Seeds"/>.</summary>
     public ReplicaData Data { get; init; } = ReplicaData.None;
 
+    /// <summary>False for a journal that an application has opened itself.</summary>
+    public bool HasDirectory { get; init; } = true;
+
     /// <summary>The saved description, with only those addresses that the replica may contact.</summary>
     public ClusterInfo? Known { get; init; }
 
@@ -49,7 +52,7 @@ internal sealed record StartRequest(PaxiSettings Settings, IProtocol Protocol, R
     /// <summary>The replicas that become voters together, from <c>--with</c> or <c>join-with</c>.</summary>
     public ImmutableArray<ReplicaId> JoinWith { get; init; } = IdSettings.ReadJoinWith(Settings.Section);
 
-    public bool HasMoved => !Self.Remote.Equals(Data.Saved?.Find(Self.Id)?.Remote.WithProtocol(Self.Remote.Protocol));
+    public bool HasMoved => Data.Saved is null || ClusterInfoFile.HasMoved(Data.Saved, Self);
 
     public StartFacts Facts()
     {

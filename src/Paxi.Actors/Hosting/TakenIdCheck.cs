@@ -22,8 +22,12 @@ internal sealed class TakenIdCheck(
     /// <exception cref="ConfigurationException">The ID was taken.</exception>
     public async Task RequireNoRecordAsync(CancellationToken cancellation)
     {
-        // Nodes on one machine may share the parent of their directories, and the holder must still start.
-        if (record.IsTaken && !self.Remote.Equals(record.Holder))
+        if (self.Remote.Equals(record.Holder))
+        {
+            // The operator has given this node the holder's address, which is a deliberate step too.
+            record.Clear(warn);
+        }
+        else if (record.IsTaken)
         {
             throw await RefuseAsync(record.Holder, ", as an earlier start found", cancellation).ConfigureAwait(false);
         }

@@ -85,7 +85,7 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
         Replicas = cluster.Replicas.RemoveAll(peer => peer.Id != replica.Id && peer.Remote.Equals(replica.Remote)),
     };
 
-    private static bool HasMoved(ClusterInfo saved, ReplicaAddress replica) =>
+    public static bool HasMoved(ClusterInfo saved, ReplicaAddress replica) =>
         !replica.Remote.Equals(saved.Find(replica.Id)?.Remote.WithProtocol(replica.Remote.Protocol));
 
     /// <summary>A replica whose settings have always listed every address needs no file.</summary>

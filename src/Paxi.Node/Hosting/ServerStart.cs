@@ -103,7 +103,7 @@ internal sealed class ServerStart(NodeConsole output, CancellationToken cancella
             _hold?.Dispose();
         }
 
-        if (step is not (StartStep.FromList or StartStep.Restart or StartStep.Refuse))
+        if (!settings.InheritsSettings && step is not (StartStep.FromList or StartStep.Restart or StartStep.Refuse))
         {
             RequireOwnTls(settings, request.Terms);
         }

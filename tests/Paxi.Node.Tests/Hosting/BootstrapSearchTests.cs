@@ -123,12 +123,33 @@ public sealed class BootstrapSearchTests
     }
 
     [Fact]
+    public async Task A_seed_node_agrees_only_after_it_has_listened()
+    {
+        _network.Answers = round =>
+        {
+            Assert.True(round > BootstrapSearch.QuietRounds || _network.Published?.InitialVoters is null or []);
+            return [Empty(2, 1, 2)];
+        };
+
+        Assert.Equal(2, (await TogetherAsync()).InitialVoters?.Length);
+    }
+
+    [Fact]
+    public async Task A_requested_bootstrap_waits_for_a_seed_node_that_opens_its_journal()
+    {
+        _network.Answers = static round => [round < MaxRounds ? new(At(2), SeedState.Listening) : InCluster(2)];
+
+        Assert.NotNull((await Search(isRequested: true).AloneAsync(default)).Epoch);
+    }
+
+    [Fact]
     public async Task A_seed_node_that_is_called_withdraws_its_agreement()
     {
         _network.Answers = round =>
         {
-            _network.Caller = round > 2 ? IdOf(4) : null;
-            return [round > 2 ? new(At(2), SeedState.Silent) : Empty(2, 1, 2)];
+            var hasAgreed = round > BootstrapSearch.QuietRounds + 1;
+            _network.Caller = hasAgreed ? IdOf(4) : null;
+            return [hasAgreed ? new(At(2), SeedState.Silent) : Empty(2, 1, 2)];
         };
 
         await Assert.ThrowsAsync<TimeoutException>(TogetherAsync);

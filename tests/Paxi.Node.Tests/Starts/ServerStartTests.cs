@@ -27,6 +27,7 @@ public sealed class ServerStartTests : StartScenarios
         }
 
         await StopAsync(seeds);
+        Assert.All(seeds, static seed => Assert.True(File.Exists(seed.RefusalFile)));
         Assert.All(seeds, static seed => Assert.DoesNotContain(
             seed.Log.SkipWhile(static line => !line.Contains(IsCalled, StringComparison.Ordinal)),
             static line => line.Contains("--bootstrap on", StringComparison.Ordinal)));

@@ -230,7 +230,7 @@ public sealed class RivalTests : IDisposable
         foreach (var id in cluster.Replicas)
         {
             Assert.Contains(
-                "stop all replicas, move every data directory aside, and start them",
+                "stop all replicas, move every data directory aside with any file ID.refused, and start them",
                 cluster.StatusOf(id)!.Reason, StringComparison.Ordinal);
         }
 

@@ -9,8 +9,8 @@ namespace Paxi.Actors.Epochs.Changes;
 internal sealed class LostJournalReport(
     IEpochState state, EpochOptions options, IJournalStore store, bool changesMembers, MemberJournals journals)
 {
-    private string FreshStart =>
-        $"stop all replicas, {(store.IsVolatile ? "" : "move every data directory aside, ")}and start them";
+    private string FreshStart => store.IsVolatile ? "stop all replicas, and start them"
+        : "stop all replicas, move every data directory aside with any file ID.refused, and start them";
 
     /// <param name="past">An epoch in which the replica votes with another journal.</param>
     /// <param name="refusal">Why a voter has refused to replace the journal; null if none has.</param>
