@@ -34,7 +34,8 @@ public sealed class NoFileTests
         Assert.Equal(0, await get.ExitStatusAsync(Patience));
         Assert.Equal(["kept"], get.Output);
 
-        await using var twin = PaxiProcess.Start(Server("1.2", places[4], places[3]));
+        var otherData = Path.Combine(cluster.Directory, "twin");
+        await using var twin = PaxiProcess.Start([.. Server("1.2", places[4], places[3])[..^1], otherData]);
         Assert.Equal(2, await twin.ExitStatusAsync(Patience));
         Assert.Contains("--id 1.2 is taken", Assert.Single(twin.Errors), StringComparison.Ordinal);
 

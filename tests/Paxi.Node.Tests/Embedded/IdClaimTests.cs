@@ -112,6 +112,7 @@ public sealed class IdClaimTests : CommandLineSpec
     {
         await using var shop = new Application(1)
         {
+            Name = "paxi",
             Settings = """
                 access.token = node
                 access.users {

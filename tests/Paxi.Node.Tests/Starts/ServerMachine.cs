@@ -14,7 +14,7 @@ internal sealed class ServerMachine(ReplicaId id, string data) : Machine(id, dat
     private static readonly TimeSpan s_probeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Uri _rest = new($"http://127.0.0.1:{FreePorts.Take(1)[0]}");
-    
+
     /// <summary>Ends the current run; null if there is none.</summary>
     private Func<Task>? _stop;
 
