@@ -36,6 +36,8 @@ internal static class RegionsCommand
         var keys = BenchOptions.Integer("--K", "the number of keys, and of locks, in each region", 30, 1, 100_000);
         var orders = BenchOptions.Real(
             "--orders", "after the load, transactions per second in each region on one shared key", 0, 0, 1000);
+        var contenders = BenchOptions.Text(
+            "--contenders", "N,N", "after the load, closed loops of this many clients on shared keys, such as 3,9,27");
         var workload = new RegionWorkloadOptions();
         var valueBytes = BenchOptions.Integer("--value-bytes", "the size of each value, in bytes", 100, 1, 8192);
         var warmUp = BenchOptions.Real("--warm-up", "seconds of load on Paxi to warm up the JIT compiler", 60, 0, 3600);
@@ -53,8 +55,8 @@ internal static class RegionsCommand
         var command = new Command(
             "regions", "Measure the latency of etcd, paxos and wpaxos processes in emulated regions")
         {
-            regions, systems, localities, leader, nodes, clients, rate, keys, orders, valueBytes, warmUp, settle,
-            seconds, runs, paxi, program, data, set, folder, json,
+            regions, systems, localities, leader, nodes, clients, rate, keys, orders, contenders, valueBytes, warmUp,
+            settle, seconds, runs, paxi, program, data, set, folder, json,
         };
         workload.AddTo(command);
         command.SetAction((parsed, cancellation) =>
@@ -64,7 +66,10 @@ internal static class RegionsCommand
             {
                 Regions = chosen,
                 Systems = Systems(parsed.GetValue(systems) ?? s_defaultSystems),
-                Localities = Percentages(parsed.GetValue(localities) ?? "95"),
+                Localities = Integers(localities.Name, parsed.GetValue(localities) ?? "95", 0, 100, "95,70"),
+                Contenders = parsed.GetValue(contenders) is { } counts
+                    ? Integers(contenders.Name, counts, 1, 1000, "3,9,27")
+                    : [],
                 Leader = parsed.GetValue(leader) is not { } name ? RegionSpec.Center(chosen)
                     : chosen.ZoneOf(name) ?? throw new UsageException(
                         $"--leader is '{name}'; expected one of {string.Join(", ", chosen.Names)}, or its letter"),
@@ -98,12 +103,13 @@ internal static class RegionsCommand
             ?? throw new UsageException($"--systems is '{text}'; expected one or more of {s_systems}")),
     ];
 
-    private static int[] Percentages(string text) =>
+    private static int[] Integers(string option, string text, int min, int max, string example) =>
     [
         .. text.Split(',').Select(word =>
-            int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var percent) && percent <= 100
-                ? percent
-                : throw new UsageException($"--localities is '{text}'; expected integers from 0 to 100, such as 95,70"))
+            int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var n) && n >= min && n <= max
+                ? n
+                : throw new UsageException(
+                    $"{option} is '{text}'; expected integers from {min} to {max}, such as {example}"))
             .Distinct(),
     ];
 

@@ -56,6 +56,8 @@ internal sealed class EtcdRegionStore : IRegionStore
         return new Client(connection, (await connection.Leases.LeaseGrantAsync(request, Options(cancellation))).Id);
     }
 
+    public IContender ContenderIn(int zone) => new Contender(_connections[zone - 1]);
+
     public ValueTask DisposeAsync()
     {
         Array.ForEach(_connections, static connection => connection.Dispose());
@@ -67,6 +69,43 @@ internal sealed class EtcdRegionStore : IRegionStore
 
     private static PutRequest Put(string key, byte[] value) =>
         new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFrom(value) };
+
+    private sealed class Contender(EtcdConnection connection) : IContender
+    {
+        public async Task<long> ReadRevisionAsync(string key, CancellationToken cancellation) =>
+            RevisionIn(await connection.Keys.RangeAsync(Range(key), Options(cancellation)));
+
+        public async Task<long[]?> SwapAsync(
+            string[] keys, long[] revisions, byte[] value, CancellationToken cancellation)
+        {
+            var request = new TxnRequest
+            {
+                Compare = { keys.Zip(revisions, ModifiedAt) },
+                Success = { keys.Select(key => new RequestOp { Put = Put(key, value) }) },
+                Failure = { keys.Select(static key => new RequestOp { Range = Range(key) }) },
+            };
+            var answer = await connection.Keys.TxnAsync(request, Options(cancellation));
+            return answer.Succeeded ? null : [.. answer.Responses.Select(static one => RevisionIn(one.Range))];
+        }
+
+        public async Task<bool> WriteGuardedAsync(
+            string guard, long revision, string key, byte[] value, CancellationToken cancellation)
+        {
+            var request = new TxnRequest
+            {
+                Compare = { ModifiedAt(guard, revision) },
+                Success = { new RequestOp { Put = Put(key, value) } },
+            };
+            return (await connection.Keys.TxnAsync(request, Options(cancellation))).Succeeded;
+        }
+
+        private static RangeRequest Range(string key) => new() { Key = ByteString.CopyFromUtf8(key) };
+
+        private static long RevisionIn(RangeResponse range) => range.Kvs.FirstOrDefault()?.ModRevision ?? 0;
+
+        private static Compare ModifiedAt(string key, long revision) =>
+            new() { Key = ByteString.CopyFromUtf8(key), Target = Compare.Types.Target.Mod, ModRevision = revision };
+    }
 
     /// <summary>It keeps one lease for all its locks, as a session of etcd's Go client does.</summary>
     private sealed class Client(EtcdConnection connection, long lease) : IRegionClient

@@ -20,6 +20,9 @@ internal interface IRegionStore : IAsyncDisposable
 
     /// <summary>Connects a client that uses only its region's members. The store disposes it.</summary>
     Task<IRegionClient> ConnectAsync(int zone, CancellationToken cancellation);
+
+    /// <summary>A caller for transactions on shared keys, which likewise uses only its region's members.</summary>
+    IContender ContenderIn(int zone);
 }
 
 /// <summary>

@@ -91,6 +91,8 @@ internal sealed class PaxiRegionStore : IRegionStore
     public Task<IRegionClient> ConnectAsync(int zone, CancellationToken cancellation) =>
         Task.FromResult<IRegionClient>(new Client(_clients[zone - 1]));
 
+    public IContender ContenderIn(int zone) => new Contender(_clients[zone - 1]);
+
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_clients.Select(static client => client.DisposeAsync().AsTask()));
@@ -119,6 +121,27 @@ internal sealed class PaxiRegionStore : IRegionStore
     private int RegionOf(ReplicaId replica) => RegionOf(replica.Zone);
 
     private int RegionOf(int zone) => zone == 1 ? _leader : zone == _leader ? 1 : zone;
+
+    private sealed class Contender(PaxiClient client) : IContender
+    {
+        public async Task<long> ReadRevisionAsync(string key, CancellationToken cancellation) =>
+            (await client.GetEntryAsync(key, cancellation))?.ModRevision ?? 0;
+
+        public async Task<long[]?> SwapAsync(
+            string[] keys, long[] revisions, byte[] value, CancellationToken cancellation)
+        {
+            var answer = await client.TransactIfAsync(
+                [.. keys.Zip(revisions, Condition.ModifiedAt)], [.. keys.Select(key => new Put(key, value))],
+                [.. keys.Select(static key => new Scan(KeyRange.Of(key)))], cancellation);
+            return answer.Succeeded ? null : [.. answer.Results.Select(static read =>
+                read is ScanResult { Entries: [var entry] } ? entry.ModRevision : 0)];
+        }
+
+        public async Task<bool> WriteGuardedAsync(
+            string guard, long revision, string key, byte[] value, CancellationToken cancellation) =>
+            (await client.TransactIfAsync(
+                [Condition.ModifiedAt(guard, revision)], [new Put(key, value)], [], cancellation)).Succeeded;
+    }
 
     private sealed class Client(PaxiClient client) : IRegionClient
     {

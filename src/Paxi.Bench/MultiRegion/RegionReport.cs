@@ -65,6 +65,12 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
                 + "second. An order is a transaction that writes a new key and one key that all regions share.";
         }
 
+        if (spec.Contenders.Count > 0)
+        {
+            yield return "Finally, clients in all regions swap two shared keys, and then write their own keys under "
+                + "one guard key. Each waits for its answers, and only transactions that write are counted.";
+        }
+
         yield return $"Clients call their own region: Paxi through Paxi.Client, etcd through {EtcdConnection.Library}.";
         yield return $"The Paxi replicas run {spec.Build.Label}"
             + (spec.Settings is { } settings ? $", with {settings.ReplaceLineEndings(", ")}." : ".");
@@ -103,6 +109,7 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
                 spec.Clients,
                 spec.Rate,
                 spec.OrderRate,
+                spec.Contenders,
                 spec.Keys,
                 spec.ValueBytes,
                 WarmUp = spec.WarmUp.TotalSeconds,
@@ -191,6 +198,12 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
                     static (result, region, operation) => Text(result.Find(region, operation))));
             }
 
+            if (spec.Contenders.Count > 0)
+            {
+                yield return new(
+                    $"{locality.Key} % locality, contention, commits per second", ContentionTable(results));
+            }
+
             yield return new($"{locality.Key} % locality, cost", CostTable(results));
             var speedups = Speedups.FindAll(speedup => speedup.Locality == locality.Key);
             if (speedups.Count > 0)
@@ -246,6 +259,23 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
                select (string[])[NameOf(operation), region, result.System, .. cells],
             .. from result in results
                select (string[])["both, per s", "all", result.System, .. result.Periods!.Select(Rate)],
+        ];
+    }
+
+    private List<string[]> ContentionTable(RegionResult[] columns)
+    {
+        IEnumerable<string[]> Rows(string name, Func<ContentionResult, double> value) =>
+            from clients in spec.Contenders
+            let cells = columns.Select(result => result.Contention.FirstOrDefault(one => one.Clients == clients))
+                .Select(one => one is null ? "not offered" : value(one).ToString("0.#", CultureInfo.InvariantCulture))
+            select (string[])[name, clients.ToString(CultureInfo.InvariantCulture), .. cells];
+
+        return
+        [
+            ["operation", "clients", .. columns.Select(static result => result.System)],
+            .. Rows("swap of two keys", static one => one.Swaps),
+            .. Rows("guarded write", static one => one.GuardedWrites),
+            .. Rows("errors, in total", static one => one.Failed),
         ];
     }
 

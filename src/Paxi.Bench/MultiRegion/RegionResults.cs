@@ -80,6 +80,9 @@ internal sealed record RegionResult(
     /// <summary>The transactions on one shared key. It is empty unless they were requested.</summary>
     public IReadOnlyList<RegionLatency> Orders { get; init; } = [];
 
+    /// <summary>The closed loops on shared keys. It is empty unless they were requested.</summary>
+    public IReadOnlyList<ContentionResult> Contention { get; init; } = [];
+
     /// <summary>Null for etcd, and if a replica did not report its counters.</summary>
     public RegionTraffic? Traffic { get; init; }
 
@@ -104,6 +107,7 @@ internal sealed record RegionResult(
             ByHome = RegionLatency.Combine(same.SelectMany(static run => run.ByHome)),
             NewKeys = RegionLatency.Combine(same.SelectMany(static run => run.NewKeys)),
             Orders = RegionLatency.Combine(same.SelectMany(static run => run.Orders)),
+            Contention = ContentionResult.Combine(same.SelectMany(static run => run.Contention)),
             Periods = same.First().Periods is null
                 ? null
                 : RegionPeriod.Combine(same.SelectMany(static run => run.Periods ?? [])),

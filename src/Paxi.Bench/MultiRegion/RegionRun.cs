@@ -66,9 +66,28 @@ internal static class RegionRun
                 var traffic = RegionTraffic.Between(before, after, load.Operations, clock.Elapsed);
                 await load.MeasureNewKeysAsync(cancellation);
                 await load.MeasureOrdersAsync(spec.Length, cancellation);
+
+                // A transaction cannot span the placement rules of zone-local keys.
+                var contention = measured == RegionSystem.ZoneLocal
+                    ? []
+                    : await MeasureContentionAsync(spec, store, prefix, cancellation);
                 var leader = await RetryAsync("finding the leader", () => store.FindLeaderAsync(cancellation));
-                results.Add(load.Result(leader is { } zone ? spec.NameOf(zone) : null) with { Traffic = traffic });
+                var result = load.Result(leader is { } zone ? spec.NameOf(zone) : null);
+                results.Add(result with { Traffic = traffic, Contention = contention });
             }
+        }
+
+        return results;
+    }
+
+    private static async Task<List<ContentionResult>> MeasureContentionAsync(
+        RegionSpec spec, IRegionStore store, string prefix, CancellationToken cancellation)
+    {
+        var load = new ContentionLoad(spec, [.. spec.Zones.Select(store.ContenderIn)], prefix);
+        var results = new List<ContentionResult>();
+        foreach (var clients in spec.Contenders)
+        {
+            results.Add(await load.RunAsync(clients, cancellation));
         }
 
         return results;

@@ -37,6 +37,9 @@ internal sealed record RegionSpec
     /// <summary>The orders a second that each region begins after the load; 0 for none.</summary>
     public double OrderRate { get; init; }
 
+    /// <summary>The numbers of clients, in all regions together, with which contention is measured.</summary>
+    public IReadOnlyList<int> Contenders { get; init; } = [];
+
     public int ValueBytes { get; init; }
 
     /// <summary>The duration of the load before Paxi's first measurement, for JIT compilation.</summary>

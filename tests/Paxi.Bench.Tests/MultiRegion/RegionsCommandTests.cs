@@ -206,6 +206,16 @@ public sealed class RegionsCommandTests
     }
 
     [Fact]
+    public async Task Contention_counts_only_the_transactions_that_write()
+    {
+        var spec = s_spec with { Settle = TimeSpan.Zero, Length = TimeSpan.FromMilliseconds(20) };
+
+        var result = await new ContentionLoad(spec, [new LosingContender()], "p").RunAsync(3, CancellationToken.None);
+
+        Assert.Equal(new ContentionResult(Clients: 3, Swaps: 0, GuardedWrites: 0, Failed: 0), result);
+    }
+
+    [Fact]
     public void The_traffic_is_the_difference_of_two_complete_counts()
     {
         static ReplicaCount[] Count(long passed, long sent) =>
@@ -244,6 +254,17 @@ public sealed class RegionsCommandTests
         Assert.True(File.Exists(Path.Combine(folder.Path, "charts", "write-lock-95.png")));
         Assert.True(File.Exists(Path.Combine(folder.Path, "charts", "overview-95.png")));
         Assert.Empty(Directory.GetFileSystemEntries(data.Path));
+    }
+
+    private sealed class LosingContender : IContender
+    {
+        public Task<long> ReadRevisionAsync(string key, CancellationToken cancellation) => Task.FromResult(1L);
+
+        public Task<long[]?> SwapAsync(string[] keys, long[] revisions, byte[] value, CancellationToken cancellation) =>
+            Task.FromResult<long[]?>(revisions);
+
+        public Task<bool> WriteGuardedAsync(string guard, long revision, string key, byte[] value, CancellationToken cancellation) =>
+            Task.FromResult(false);
     }
 
     private sealed class RecordingClient : IRegionClient
