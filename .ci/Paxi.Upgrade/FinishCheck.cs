@@ -2,28 +2,10 @@ using System.Net;
 
 namespace Paxi.Upgrade;
 
-/// <summary>
-/// <c>paxi upgrade finish</c> succeeds only if all voters are upgraded. It is suggested only for a cluster of wpaxos
-/// that lacks a feature.
-/// </summary>
-/// <param name="refusal">
-/// What a replica says about a voter that runs the old program; null if there is nothing to finish.
-/// </param>
-internal sealed class FinishCheck(Replicas replicas, string after, Progress progress, string? refusal)
+/// <summary>Finishing succeeds only if all voters are upgraded, and is suggested only for wpaxos.</summary>
+internal sealed class FinishCheck(Replicas replicas, string after, Progress progress)
 {
-    /// <summary>Call this while all replicas run the old program.</summary>
-    public static async Task<FinishCheck> BeginAsync(Replicas replicas, string before, string after, Progress progress)
-    {
-        if (replicas.Algorithm != "wpaxos" || await replicas.HasWriteLimitsAsync())
-        {
-            return new FinishCheck(replicas, after, progress, refusal: null);
-        }
-
-        // Release 0.5.0 added both this subcommand and the current epoch format. From there on, only the feature level
-        // is missing, and an old voter ignores the question about it.
-        var hasEpochFormat = (await replicas.CallAsync(before, "upgrade")).Status == 0;
-        return new FinishCheck(replicas, after, progress, hasEpochFormat ? "has not answered" : "is not upgraded");
-    }
+    private bool HasLevels => replicas.Algorithm == "wpaxos";
 
     public async Task TryInMixedClusterAsync(int outdated)
     {
@@ -33,7 +15,7 @@ internal sealed class FinishCheck(Replicas replicas, string after, Progress prog
             progress.Problem($"in a mixed cluster, paxi upgrade finish exited with {status}: {output}");
         }
 
-        if (refusal is null)
+        if (!HasLevels)
         {
             return;
         }
@@ -45,7 +27,7 @@ internal sealed class FinishCheck(Replicas replicas, string after, Progress prog
         using var response = await http.PostAsync(replicas.Rest(upgraded, "members?upgrade=finish&wait=60"), body);
         var reason = await response.Content.ReadAsStringAsync();
         if (response.StatusCode != HttpStatusCode.Conflict
-            || !reason.Contains($"{Replicas.Id(outdated)} {refusal}", StringComparison.Ordinal))
+            || !reason.Contains($"{Replicas.Id(outdated)} is not upgraded", StringComparison.Ordinal))
         {
             progress.Problem($"in a mixed cluster, a request to finish got {response.StatusCode}: {reason}");
         }
@@ -54,7 +36,7 @@ internal sealed class FinishCheck(Replicas replicas, string after, Progress prog
     public async Task FinishAsync()
     {
         await Replicas.UntilAsync("paxi status suggests paxi upgrade finish exactly if a feature is missing",
-            async () => await IsSuggestedAsync() == (refusal is not null));
+            async () => await IsSuggestedAsync() == HasLevels);
         if (await replicas.CallAsync(after, "upgrade", "finish") is (not 0 and var status, var output))
         {
             progress.Problem($"paxi upgrade finish exited with {status}: {output}");

@@ -29,7 +29,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         }
 
         var revisions = await RevisionCheck.BeginAsync(replicas, before, Writer.PrefixOf(RestWriters), _progress);
-        var finish = await FinishCheck.BeginAsync(replicas, before, after, _progress);
+        var finish = new FinishCheck(replicas, after, _progress);
         _orders = await OrderCheck.BeginAsync(replicas, _progress);
         using var stop = new CancellationTokenSource();
         var writers = new List<Writer>();

@@ -167,6 +167,23 @@ public sealed class BulkLoadTests(ITestOutputHelper output) : IDisposable
         Assert.True(_cluster.HasConverged());
     }
 
+    [Fact]
+    public void New_keys_pass_the_data_with_which_another_zone_catches_up()
+    {
+        Start("wpaxos", [2, 1], "");
+        var (loader, creator) = (ClientAt(_leader), Writes(ClientAt(_leader), "new", bytes: 1));
+        var bulk = new TimedLoad(_cluster, loader, static number => new Set($"bulk/{number % 20}", new byte[50_000]));
+        TimedLoad.RunOpenLoop(_cluster, seconds: 1, perSecond: 20, bulk);
+
+        _cluster.Network.LimitsOwnZone = false;
+        Limit(megabits: 5);
+        TimedLoad.RunOpenLoop(_cluster, seconds: 10, perSecond: 40, bulk, creator);
+
+        output.WriteLine($"{creator}");
+        Assert.Equal(0, creator.NotDone);
+        Assert.InRange(creator.Median, 0, 1);
+    }
+
     private void AssertLoad(string protocol, int megabits, int workers, int bytes)
     {
         Start(protocol, [1, 1, 1], "grid.fz = 1");

@@ -15,7 +15,7 @@ internal static class AdminJson
         Converters =
         {
             new IdConverter(),
-            new WireConverter<Epoch>(Epoch.Read, static (epoch, bytes) => epoch.Write(bytes)),
+            new WireConverter<Epoch>(Epoch.Read, static (epoch, bytes) => ForCommands(epoch).Write(bytes)),
             new WireConverter<Placement>(Placement.Read, static (placement, bytes) => placement.Write(bytes)),
         },
     };
@@ -28,6 +28,9 @@ internal static class AdminJson
     /// <exception cref="JsonException">The body is not a <typeparamref name="T"/>.</exception>
     public static T Read<T>(byte[] message) =>
         JsonSerializer.Deserialize<T>(message.AsSpan(1), s_options) ?? throw new JsonException("it is empty");
+
+    /// <summary>The commands of 0.8.0 refuse a higher level. All commands take the level from the status.</summary>
+    private static Epoch ForCommands(Epoch epoch) => epoch with { Level = Math.Min(epoch.Level, Epoch.NewestLevel) };
 
     private sealed class IdConverter : JsonConverter<ReplicaId>
     {

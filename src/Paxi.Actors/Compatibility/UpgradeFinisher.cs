@@ -17,7 +17,6 @@ internal sealed record FinishUpgrade : INoSerializationVerificationNeeded
 /// gateway enable the store's write limits.
 /// </summary>
 /// <remarks>
-/// Only a <c>wpaxos</c> cluster that release 0.4.0 or earlier has bootstrapped needs the first step.
 /// Only answers after the request count, because a voter may have been rolled back. One epoch is enough, because the
 /// quorums stay the same.
 /// </remarks>

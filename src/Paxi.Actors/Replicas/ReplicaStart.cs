@@ -72,7 +72,7 @@ public sealed record ReplicaStart
     internal bool SendsKeepalives { get => field || Transport is AkkaTransport; init; }
 
     /// <summary>The highest <see cref="Epoch.Level"/> that the replica offers. Only the simulator lowers it.</summary>
-    internal int SupportedLevel { get; init; } = Epoch.NewestLevel;
+    internal int SupportedLevel { get; init; } = Epoch.HighestLevel;
 
     /// <summary>The settings that must be equal on all replicas.</summary>
     public AgreedSettings Agreed => field ??= AgreedSettings.Of(Protocol, Settings);

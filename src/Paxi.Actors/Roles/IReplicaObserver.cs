@@ -104,6 +104,15 @@ public interface IReplicaObserver
     void Executed(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share) =>
         Executed(replica, log, slot, batch);
 
+    /// <summary>
+    /// The replica has just executed a transaction as a dry run, and will replicate only its changes. It takes effect
+    /// if the commit of that attempt is decided.
+    /// </summary>
+    /// <param name="attempt">As in <see cref="SlotShare"/>.</param>
+    /// <param name="position">The number of transactions that precede it in the attempt.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command) { }
+
     // The following methods are for a protocol without a log (CommandOrder.None).
 
     /// <summary>

@@ -53,6 +53,32 @@ public abstract class ObjectStates
     public virtual void Try(ReadOnlySpan<ObjectKey> objects, Batch batch) => Execute(objects, batch, results: null);
 
     /// <summary>
+    /// Like <see cref="Try"/> for one command, whose changes the protocol replicates instead of the command. The
+    /// default implementation returns the whole state of each changed object.
+    /// </summary>
+    /// <returns>For each object, the input of <see cref="ApplyChange"/>; empty if it has not changed.</returns>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
+    {
+        var before = Array.ConvertAll(objects, StateOf);
+        Execute(objects, command, results);
+        var after = Array.ConvertAll(objects, StateOf);
+        return [.. after.Zip(before, static (now, old) => now.Span.SequenceEqual(old.Span) ? default : now)];
+
+        ReadOnlyMemory<byte> StateOf(ObjectKey key)
+        {
+            var state = new ArrayBufferWriter<byte>();
+            WriteObject(key, state);
+            return state.WrittenMemory;
+        }
+    }
+
+    /// <summary>Applies a decided change from <see cref="TryForChanges"/> to the state on which it was tried.</summary>
+    /// <exception cref="Wire.WireFormatException">The bytes are not a change of an object.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change) => ReadObject(key, change);
+
+    /// <summary>
     /// Completes the commands as <see cref="CommandStatus.Invalid"/> without executing them, and records that in the
     /// object's sessions so that no retry takes effect. A command that the sessions already know gets its earlier
     /// outcome. The default implementation answers nothing.

@@ -36,6 +36,9 @@ public sealed class ReplicatedObjects : ObjectStates
     private readonly WireWriter _writer = new();
     private bool _isDryRun;
 
+    /// <summary>The last write that a dry run has executed.</summary>
+    private WriteOutcome? _tried;
+
     /// <param name="machine">An empty state machine, which will hold the objects.</param>
     /// <param name="limits">The same on every replica.</param>
     /// <exception cref="ArgumentOutOfRangeException">A limit below 1.</exception>
@@ -97,11 +100,49 @@ public sealed class ReplicatedObjects : ObjectStates
     }
 
     /// <summary>Executes a dry run, which replicas do not compare. The caller then restores the objects.</summary>
-    public override void Try(ReadOnlySpan<ObjectKey> objects, Batch batch)
+    public override void Try(ReadOnlySpan<ObjectKey> objects, Batch batch) => Try(objects, batch, results: null);
+
+    public override ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
     {
-        _isDryRun = true;
-        Execute(objects, batch, results: null);
-        _isDryRun = false;
+        var before = Array.ConvertAll(objects, MachineStateOf);
+        var outcome = Try(objects, command, results);
+        var changes = new ReadOnlyMemory<byte>[objects.Length];
+        for (var index = 0; outcome is not null && index < objects.Length; index++)
+        {
+            var after = MachineStateOf(objects[index]);
+            var state = after.Span.SequenceEqual(before[index].Span) ? null
+                : StateChange.Of(after, VersionsIn(after), VersionsIn(before[index])) with
+                {
+                    MachineVersion = _guard is { Version: > 1 } && !after.IsEmpty ? _guard.Version : 0,
+                };
+            changes[index] = new ObjectChange(index == 0 ? outcome : null, state).ToBytes();
+        }
+
+        return changes;
+    }
+
+    public override void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change)
+    {
+        var (outcome, state) = ObjectChange.Read(change);
+        if (state is not null)
+        {
+            // Watchers get the value of each transaction, even if the next one in this slot drops it.
+            _store?.DroppingVersions?.Invoke();
+            RestoreMachine(key, state.Apply(() => VersionsIn(MachineStateOf(key))), state.MachineVersion);
+        }
+
+        if (outcome is var (id, lowest, sequence, status, result))
+        {
+            _cursor.Open(key, id, lowest);
+
+            // A recovery without a quorum may have executed another copy of the command.
+            if (_cursor.Current is { } open && sequence >= open.Lowest && !open.TryFind(sequence, out _, out _))
+            {
+                _cursor.Record(key, sequence, status, result.Span);
+            }
+
+            _cursor.Close(key);
+        }
     }
 
     public override void Refuse(ObjectKey key, Batch batch, ReadOnlySpan<byte> reason, ResultBlocks? results)
@@ -142,12 +183,7 @@ public sealed class ReplicatedObjects : ObjectStates
         (keepsSessions ? sessions : new ObjectSessions(_sessions.MaxSessions)).Write(_writer.Buffer);
 
         var own = reader.Raw(reader.Remaining);
-        ReadOnlyMemory<byte> versions = default;
-        if (_store is not null)
-        {
-            KeyRevisions.ReadHeader(IWrappedMachine.StateWithin(_machine, own), out versions);
-        }
-
+        var versions = VersionsIn(own);
         _writer.Raw(own.Span[..^versions.Length]);
         if (!versions.IsEmpty)
         {
@@ -164,15 +200,9 @@ public sealed class ReplicatedObjects : ObjectStates
     public override void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state)
     {
         var (content, version) = ObjectStateCodec.Verify(state);
-        if (version is not null)
-        {
-            _guard?.Restore("the state of an object", Math.Max(version.Value, _guard.Version));
-        }
-
         var reader = new WireReader(content);
         var sessions = ObjectSessions.Read(ref reader, _sessions.MaxSessions);
-        _machine.ReadObject(key, reader.Raw(reader.Remaining));
-        _guard?.AfterChange();
+        RestoreMachine(key, reader.Raw(reader.Remaining), version ?? 0);
         _sessions.Restore(key, sessions);
     }
 
@@ -231,6 +261,46 @@ public sealed class ReplicatedObjects : ObjectStates
 
     internal override LockRecord? LockOf(ObjectKey key, byte[]? state) => _keys.LockOf(key, state);
 
+    /// <returns>Null unless a write was executed.</returns>
+    private WriteOutcome? Try(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results)
+    {
+        _isDryRun = true;
+        Execute(objects, batch, results);
+        _isDryRun = false;
+        return Interlocked.Exchange(ref _tried, null);
+    }
+
+    private ReadOnlyMemory<byte> MachineStateOf(ObjectKey key)
+    {
+        var state = new ArrayBufferWriter<byte>();
+        _machine.WriteObject(key, state);
+        return state.WrittenMemory;
+    }
+
+    /// <summary>The end of a key's state, with the count and the values; empty for any other object.</summary>
+    private ReadOnlyMemory<byte> VersionsIn(ReadOnlyMemory<byte> machineState)
+    {
+        ReadOnlyMemory<byte> versions = default;
+        if (_store is not null)
+        {
+            KeyRevisions.ReadHeader(IWrappedMachine.StateWithin(_machine, machineState), out versions);
+        }
+
+        return versions;
+    }
+
+    /// <param name="version">The version of the state machine that the state needs; 0 for any.</param>
+    private void RestoreMachine(ObjectKey key, ReadOnlyMemory<byte> state, int version)
+    {
+        if (version != 0)
+        {
+            _guard?.Restore("the state of an object", Math.Max(version, _guard.Version));
+        }
+
+        _machine.ReadObject(key, state);
+        _guard?.AfterChange();
+    }
+
     /// <summary>Executes a write, or refuses it if a reason is given. A duplicate gets its earlier outcome.</summary>
     private void Write(ReadOnlySpan<ObjectKey> objects, in BatchReader command, ResultBlocks? results,
         ReadOnlySpan<byte> refusal = default)
@@ -243,9 +313,13 @@ public sealed class ReplicatedObjects : ObjectStates
         {
             var status = refusal.IsEmpty ? _runner.Write(command.Body.Span) : _runner.Refuse(refusal);
             _cursor.Record(objects[0], command.Sequence, status, _runner.Result);
-            if (_hasher is not null && !_isDryRun)
+            if (_isDryRun)
             {
-                _hasher.AfterWrite(objects, command.Session, command.Sequence);
+                _tried = WriteOutcome.Of(in command, status, _runner.Result);
+            }
+            else
+            {
+                _hasher?.AfterWrite(objects, command.Session, command.Sequence);
             }
 
             results?.Add(command.Sequence, status, _runner.Result);

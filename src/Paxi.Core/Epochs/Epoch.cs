@@ -13,9 +13,12 @@ namespace Paxi.Actors.Epochs;
 /// </summary>
 public sealed record Epoch
 {
-    /// <summary>The highest <see cref="Level"/> that this release supports.</summary>
+    /// <summary>The highest <see cref="Level"/> that releases 0.5.0 to 0.8.0 support.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const int NewestLevel = 5;
+
+    /// <summary>The highest <see cref="Level"/> that this release supports.</summary>
+    internal const int HighestLevel = 6;
 
     private const int MinVoterBytes = 4;
 
@@ -79,8 +82,8 @@ public sealed record Epoch
     public KeyGeneration Generation { get; init; } = KeyGeneration.First;
 
     /// <summary>
-    /// The formats that the protocol may use because every voter supports them: 5 for those of release 0.5.0, and 0
-    /// for only earlier ones. It never falls, and is always 0 in a protocol without placement rules.
+    /// The formats that the protocol may use because every voter supports them: 6 for those after release 0.8.0, 5 for
+    /// those of 0.5.0, and 0 for only earlier ones. It never falls, and is 0 in a protocol without placement rules.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public int Level { get; init; }
@@ -308,9 +311,10 @@ public sealed record Epoch
             : throw new WireFormatException($"an epoch of {ids.Count} voters");
     }
 
-    private static int ReadLevel(ref WireReader reader) => reader.Byte() is var level && level is > 0 and <= NewestLevel
-        ? level
-        : throw new WireFormatException($"the epoch has the unknown level {level}; upgrade this replica");
+    private static int ReadLevel(ref WireReader reader) =>
+        reader.Byte() is var level && level is > 0 and <= HighestLevel
+            ? level
+            : throw new WireFormatException($"the epoch has the unknown level {level}; upgrade this replica");
 
     /// <summary>
     /// Removing a voter clears <see cref="Lineup.HasSecondCopy"/>, because it may hold part of that copy.

@@ -71,7 +71,7 @@ internal sealed record ClusterStatus(
     public bool CanFinishUpgrade => NewestEpoch?.Epoch is { IsJoint: false, Voters.Length: > 0 and var voters } newest
         && VotersOfOtherReleases is []
         && (VotersWithoutWriteLimits.Length == voters
-            || (newest.Level < Epoch.NewestLevel && UpgradedVoters.Length == voters));
+            || (newest.Level < Epoch.HighestLevel && UpgradedVoters.Length == voters));
 
     public bool HasSeveralClusters =>
         Replicas.Select(static replica => replica.Epoch.ClusterId).OfType<string>().Distinct().Count() > 1;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Paxi.Actors;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
@@ -43,6 +44,8 @@ public sealed class ExecutionLedger
     /// replica has executed it yet.
     /// </summary>
     private readonly HashSet<(UInt128 Command, string Log)> _halves = [];
+
+    private readonly TriedTransactions _tried = new();
 
     public ExecutionLedger(Func<IStateMachine> machine)
     {
@@ -210,11 +213,9 @@ public sealed class ExecutionLedger
         var chain = Chain(_chains.GetValueOrDefault(life), chained);
         _chains[life] = chain;
         _slots.Add((life, slot), (bodies, chain));
-        if (effects.Count == 0 && _halves.Any(half => half.Log == log)
-            && StateOf(execution.Machine.Inner, log).SequenceEqual(StateOf(Reference, log)))
+        if (effects.Count == 0)
         {
-            // The replica installed the object's resulting state instead of executing the command.
-            _halves.RemoveWhere(half => half.Log == log);
+            NoteInstalled(execution, log);
         }
 
         foreach (var (effect, isNew) in effects)
@@ -227,6 +228,42 @@ public sealed class ExecutionLedger
         }
 
         return new SlotEffects(bodies, bodies, IsFirst: true);
+    }
+
+    /// <inheritdoc cref="IReplicaObserver.Tried"/>
+    internal void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command)
+    {
+        _tried.Add(attempt, position, command, [.. _replicas[replica].Pending]);
+        _replicas[replica].Pending.Clear();
+    }
+
+    /// <summary>Lets the dry run of an attempt take effect. Call it when its commit is first executed.</summary>
+    /// <returns>Each of its transactions with its effects.</returns>
+    internal List<(Batch Command, SlotEffects Effects)> Committed(ReplicaId replica, string log, UInt128 attempt)
+    {
+        var transactions = _tried.Take(attempt);
+        foreach (var effect in transactions.SelectMany(static one => one.Effects))
+        {
+            _halves.UnionWith(effect.Objects.Select(name => (effect.Digest, name)));
+            TakeEffectFirst(Reference, effect);
+        }
+
+        NoteInstalled(Of(replica, log), log);
+        return transactions.ConvertAll(static one =>
+        {
+            var bodies = Array.ConvertAll(one.Effects, static effect => effect.Digest);
+            return (one.Command, new SlotEffects(bodies, bodies, IsFirst: true));
+        });
+    }
+
+    /// <summary>A replica may install an object's resulting state instead of executing the command.</summary>
+    private void NoteInstalled(ReplicaExecution execution, string log)
+    {
+        if (_halves.Any(half => half.Log == log)
+            && StateOf(execution.Machine.Inner, log).SequenceEqual(StateOf(Reference, log)))
+        {
+            _halves.RemoveWhere(half => half.Log == log);
+        }
     }
 
     /// <summary>

@@ -42,6 +42,9 @@ public sealed record ClusterOptions
     /// </summary>
     internal bool StartsAtLevelZero { get; init; }
 
+    /// <inheritdoc cref="SimulatedCluster.SupportedLevel"/>
+    internal int SupportedLevel { get; init; } = Actors.Epochs.Epoch.HighestLevel;
+
     /// <summary>
     /// The content of a section <c>paxi</c>, in HOCON; keys that it lacks have their defaults
     /// (<see cref="Reference"/>).

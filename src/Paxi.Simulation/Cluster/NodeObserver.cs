@@ -185,12 +185,27 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
 
         cluster.Checks.Executed(replica, LifeOf(log), slot, batch, share);
         cluster.Checks.TookEffect(replica, LifeOf(log), slot, batch, effects);
+        if (effects.IsFirst && share is { Kind: SlotShareKind.Commit } commit)
+        {
+            var group = cluster.Ledger.Committed(replica, log, commit.Attempt);
+            group.ForEach(one => cluster.Checks.TookEffect(replica, LifeOf(log), slot, one.Command, one.Effects));
+            cluster.Coverage["transactions that shared rounds"] += group.Count > 1 ? group.Count : 0;
+        }
+
         cluster.Coverage.Execute(log, slot, batch.IsNoOp && share is null, effects.IsFirst, cluster.World.Now, Late);
         _hasExecuted = true;
         cluster.Report(Moment.Execute, replica);
         if (share is { } known && effects.IsFirst)
         {
             ReportShare(replica, known);
+        }
+    }
+
+    public void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command)
+    {
+        if (!system.IsDead)
+        {
+            cluster.Ledger.Tried(replica, attempt, position, command);
         }
     }
 

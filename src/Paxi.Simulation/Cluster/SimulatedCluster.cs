@@ -174,6 +174,9 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Replicas that offer no <see cref="Epoch.Level"/> from their next start, like release 0.4.0.</summary>
     internal HashSet<ReplicaId> NotUpgraded { get; } = [];
 
+    /// <summary>The highest <see cref="Epoch.Level"/> that the other replicas offer from their next start.</summary>
+    internal int SupportedLevel { get => field == 0 ? _options.SupportedLevel : field; set; }
+
     public CheckSuite Checks { get; }
 
     /// <summary>
@@ -342,7 +345,7 @@ public sealed class SimulatedCluster : IDisposable
         var epoch = ReplicaStart.ConfiguredEpoch(Protocol, Replicas, Settings) with
         {
             Identity = new DeploymentIdentity(cluster, 1, journals),
-            Level = Protocol.Promises.PlacementRules && !_options.StartsAtLevelZero ? Epoch.NewestLevel : 0,
+            Level = Protocol.Promises.PlacementRules && !_options.StartsAtLevelZero ? SupportedLevel : 0,
         };
         foreach (var (id, journal) in journals)
         {
@@ -796,7 +799,7 @@ public sealed class SimulatedCluster : IDisposable
         Self = node.Id,
         Joins = Joining.Contains(node.Id),
         SendsKeepalives = SendsKeepalives,
-        SupportedLevel = NotUpgraded.Contains(node.Id) ? 0 : Epoch.NewestLevel,
+        SupportedLevel = NotUpgraded.Contains(node.Id) ? 0 : SupportedLevel,
         Address = Addresses.TryGetValue(node.Id, out var address) ? address : null,
         Protocol = Protocol,
         Quorums = Files.TryGetValue(node.Id, out var file) ? Protocol.CreateQuorums(file, Settings) : Quorums,

@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Simulation.Locks;
+using Paxi.Simulation.StoreModel;
 using Paxi.Simulation.Workloads;
 using Paxi.TestKit.Simulation;
 
@@ -9,6 +10,8 @@ namespace Paxi.Simulation.Runs;
 /// <summary>The clients that work while faults come and go, and the count of their operations.</summary>
 internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
 {
+    private const int CompetingWriters = 6;
+
     private readonly List<IRunClient> _clients = [];
     private readonly List<(SimulatedClient Client, int Zone)> _homes = [];
     private PreviousOwnerReader? _previousOwners;
@@ -41,6 +44,19 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
             || (run.Options.Workload == WorkloadKind.Store && run.Cluster.Protocol.Promises.HasKeyLogs))
         {
             _clients.AddRange(keys.StartClients(actors, random.Fork("revisions"), TryBeginOperation));
+        }
+
+        if (HasCompetingWriters(random.Fork("competition")))
+        {
+            var check = new ComparisonCheck();
+            run.Cluster.Checks.Add(check);
+            for (var index = 0; index < CompetingWriters; index++)
+            {
+                var own = random.Fork($"competitor {index}");
+                var writer = new CompetingWriter(run.Cluster, check, actors[index % actors.Count], own, index);
+                _clients.Add(writer);
+                writer.Continue();
+            }
         }
 
         if (run.HasLocks)
@@ -96,6 +112,11 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
 
         run.Cluster.Coverage["large values"] += _clients.Sum(static client => client.LargestValues);
     }
+
+    private bool HasCompetingWriters(SeededRandom random) =>
+        run.Cluster.Protocol.Promises.PlacementRules
+        && run.Options is { Workload: WorkloadKind.Keys, StateMachine: null }
+        && (run.Plan.Focus == RunFocus.Transactions || (RunPlanner.Sweeps(run.Plan) && random.Next(3) == 0));
 
     private IRunClient StartClient(int id, SimulatedClient actor, int zone, SeededRandom random, StoreContext? store)
     {

@@ -214,6 +214,9 @@ public sealed record RunOptions
     /// <summary>A bug to plant in the clients of <see cref="WorkloadKind.Locks"/>.</summary>
     internal Paxi.Simulation.Locks.LockBug? LockBug { get; init; }
 
+    /// <summary>The feature level of a protocol with placement rules; null to let the seed choose.</summary>
+    internal int? Level { get; init; }
+
     /// <summary>Plants a bug in the settings of the workload's clients.</summary>
     internal Func<Actors.Clients.ClientSettings, Actors.Clients.ClientSettings>? DistortClient { get; init; }
 

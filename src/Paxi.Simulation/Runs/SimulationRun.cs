@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Simulation.Cluster;
 using Paxi.Simulation.Recording;
@@ -137,6 +138,9 @@ public sealed class SimulationRun : IDisposable
         {
             // Only a new cluster starts at the feature level that retirement needs.
             IsNew = random.Fork("past").Next(BootstrapOneIn) == 0 || RunPlanner.Retires(plan),
+
+            // Clusters stay at the previous level until their upgrade is finished.
+            SupportedLevel = options.Level ?? Epoch.HighestLevel - (random.Fork("level").Next(4) == 0 ? 1 : 0),
             Seed = random.Fork("world").NextUInt64(),
             ZoneSizes = sizes,
             SpareZones = plan.HasSpares ? 1 : 0,

@@ -10,7 +10,7 @@ internal static class PlantedBugs
         .. AcceptorBugs.All, .. LeaderBugs.All, .. LearnerBugs.All, .. StateBugs.All, .. ReaderBugs.All, .. WPaxosBugs.All,
         .. WPaxosEdgeBugs.All, .. EpochBugs.All,
         .. AbdBugs.All, .. ChainBugs.All, .. EPaxosBugs.All, .. HPaxosBugs.All, .. SDPaxosBugs.All,
-        .. ZoneBugs.All, .. DynamoBugs.All, .. BlockchainBugs.All, .. TransactionBugs.All,
+        .. ZoneBugs.All, .. DynamoBugs.All, .. BlockchainBugs.All, .. TransactionBugs.All, .. GroupBugs.All,
         .. DivergenceBugs.All,
         .. ScanBugs.All,
         .. OwnerLeaseBugs.All,

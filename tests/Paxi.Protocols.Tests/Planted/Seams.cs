@@ -71,6 +71,9 @@ internal class ObserverTap(IReplicaObserver right) : IReplicaObserver
     public void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) =>
         right.Sweeps(replica, epoch, objects);
 
+    public void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command) =>
+        right.Tried(replica, attempt, position, command);
+
     public virtual void Promised(ReplicaId replica, string log, Ballot ballot) => right.Promised(replica, log, ballot);
 
     public virtual void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch) =>

@@ -30,7 +30,10 @@ internal static class TransactionBugs
             "a coordinator that forgets a transaction before all have its outcome (Mohan, Lindsay and Obermarck, Transaction Management in R*, 1986)",
             static (right, context) => Props.Create(() => new ShortSighted(right, context))),
         OfThree("hold with the state from before", "a brief hold does not have what the transaction makes of its object",
-            "a redo record that is taken before the update", static (right, context) => Props.Create(() => new Untried(right, context))),
+            "a redo record that is taken before the update", static (right, context) => Props.Create(() => new Untried(right, context))) with
+        {
+            Options = Runs.Busy with { Level = 5 },
+        },
         OfThree("recovered votes that know too much", "every vote that phase 1 finds is taken to know that the slot before it is decided",
             "the simplest way to recover transactions together",
             Seams.Hands(static context => context.Sending(static (_, message) => KnowAll(message))), WPaxosRoles.Acceptor) with
@@ -71,8 +74,12 @@ internal static class TransactionBugs
     {
         private readonly Random _random = context.Random("cramped");
 
-        protected override void OnReceive(object message) =>
-            Pass(message is StatesQuery query && _random.Next(4) == 0 ? query with { MaxBytes = 0 } : message);
+        protected override void OnReceive(object message) => Pass(message switch
+        {
+            StatesQuery query when _random.Next(4) == 0 => query with { MaxBytes = 0 },
+            GroupQuery query when _random.Next(4) == 0 => query with { MaxBytes = 0 },
+            _ => message,
+        });
     }
 
     private sealed class HastyStates(ObjectStates right) : ObjectStates

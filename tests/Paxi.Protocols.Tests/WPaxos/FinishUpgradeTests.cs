@@ -29,7 +29,7 @@ public sealed class FinishUpgradeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("wpaxos", false, Epoch.NewestLevel)]
+    [InlineData("wpaxos", false, Epoch.HighestLevel)]
     [InlineData("wpaxos", true, 0)]
     [InlineData("paxos", false, 0)]
     public void A_new_cluster_has_the_level_that_all_voters_support(string algorithm, bool isMixed, int level)
@@ -52,7 +52,7 @@ public sealed class FinishUpgradeTests : IDisposable
         _cluster.Nodes.Take(3).ToList().ForEach(static node => node.Restart());
         Assert.Equal("v", _cluster.ClientAt("3.1").Execute(new Get("k")).Text);
         Assert.Null(Finish().Error);
-        Assert.Equal((2, Epoch.NewestLevel), (_cluster.Epochs.Newest.Number, Level));
+        Assert.Equal((2, Epoch.HighestLevel), (_cluster.Epochs.Newest.Number, Level));
     }
 
     [Theory]

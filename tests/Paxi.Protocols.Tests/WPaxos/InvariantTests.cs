@@ -55,7 +55,7 @@ public sealed class InvariantTests
     {
         var reservations = new Reservations();
         var transactions = Enumerable.Range(1, 3)
-            .Select(static number => new ClientTransaction(number, [s_key], default, 0, TimeSpan.Zero)).ToArray();
+            .Select(static number => new ClientTransaction(number, [new([s_key], default, TimeSpan.Zero)])).ToArray();
         Assert.Equal([true, false, false], transactions.Select(one => reservations.TryAcquire(s_key, one)).ToArray());
         Assert.False(reservations.Release(s_key, transactions[1]));
         Assert.True(reservations.Release(s_key, transactions[0]));

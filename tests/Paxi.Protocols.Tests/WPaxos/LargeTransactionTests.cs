@@ -1,6 +1,7 @@
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
@@ -126,11 +127,13 @@ public sealed class LargeTransactionTests
         Assert.Null(client.Execute(new Transact([.. keys.Select(static key => new Set(key, Value(1)))])).Error);
     }
 
-    [ExtendedFact]
+    [ExtendedTheory]
+    [InlineData(5)]
+    [InlineData(6)]
     [Trait("Category", "swarm")]
-    public void A_refusal_because_of_old_versions_names_the_remedy()
+    public void Old_versions_limit_a_transaction_only_until_the_upgrade_is_finished(int level)
     {
-        using var cluster = Start();
+        using var cluster = Start(level: level);
         var client = cluster.AddClient();
         string[] keys = [.. Enumerable.Range(0, 26).Select(static key => $"k{key}")];
         foreach (var bytes in new[] { 1_000_000, 1_000_001, 1 })
@@ -139,7 +142,8 @@ public sealed class LargeTransactionTests
         }
 
         var reply = client.Execute(new Transact([.. keys.Select(static key => new Set(key, Value(2)))]));
-        Assert.Contains("paxi retention", reply.Error, StringComparison.Ordinal);
+        Assert.Equal(level == 5 ? Outcome.Failed : Outcome.Done, reply.Outcome);
+        Assert.Equal(level == 5, $"{reply.Error}".Contains("paxi upgrade finish", StringComparison.Ordinal));
     }
 
     /// <summary>One after the other they would take 300 round trips.</summary>
@@ -193,11 +197,12 @@ public sealed class LargeTransactionTests
         return (after.Network - before.Network, after.Votes - before.Votes);
     }
 
-    private static SimulatedCluster Start(int delay = 1)
+    private static SimulatedCluster Start(int delay = 1, int level = Epoch.HighestLevel)
     {
         var cluster = new SimulatedCluster(WPaxosProtocol.WPaxos, new ClusterOptions
         {
             Network = new NetworkOptions { Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(delay)) },
+            SupportedLevel = level,
         });
         cluster.Start();
         cluster.World.Advance(TimeSpan.FromMilliseconds(500));

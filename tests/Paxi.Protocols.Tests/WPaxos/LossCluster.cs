@@ -228,6 +228,9 @@ internal sealed class LossCluster : IDisposable
             log, () => owner.Cluster.Ledger.Executed(replica, log, slot),
             () => others.Executed(replica, log, slot, batch, share))();
 
+        public void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command) =>
+            others.Tried(replica, attempt, position, command);
+
         public void Restored(ReplicaId replica, string log, long slot) =>
             Choose<Action>(log, static () => { }, () => others.Restored(replica, log, slot))();
 

@@ -175,11 +175,19 @@ public sealed class SharedKeyTests(ITestOutputHelper output)
         AssertFast(Load(cluster, rate: 3, zone => (zone, Transfer("shop/articles", $"shop/orders/{++_orders}"))));
     }
 
-    /// <summary>Three rounds of 11 ms allow 30 orders a second. The clients begin 90, and wait for 10 s.</summary>
-    [ExtendedFact]
-    public void Throughput_levels_off_under_overload()
+    [Fact]
+    public void Ninety_orders_a_second_share_their_rounds()
     {
         using var cluster = new ThreeRegionCluster();
+
+        AssertFast(Load(cluster, rate: 30, zone => (zone, Order(zone, Write("warehouse"))), seconds: 10));
+    }
+
+    /// <summary>Three rounds of 11 ms allow 30 orders a second. The clients begin 90, and wait for 10 s.</summary>
+    [ExtendedFact]
+    public void Before_the_upgrade_is_finished_throughput_levels_off_under_overload()
+    {
+        using var cluster = new ThreeRegionCluster(level: 5);
 
         var results = Load(cluster, rate: 30, zone => (zone, Order(zone, Write("warehouse"))), seconds: 40);
 

@@ -58,9 +58,33 @@ public sealed class StoredFormatTests
 
     [Theory]
     [InlineData("09 00 04", "unknown format 4; upgrade")]
-    [InlineData("09 00 03 06", "unknown level 6; upgrade")]
+    [InlineData("09 00 03 07", "unknown level 7; upgrade")]
     public void An_epoch_of_a_later_release_asks_for_an_upgrade(string bytes, string error) => Assert.Contains(
         error, Assert.Throws<WireFormatException>(() => Decode(Bytes(bytes))).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void A_hold_with_changes_is_read_applied_and_written_unchanged()
+    {
+        var bytes = Bytes(
+            "07 01 0900000000000000 02 "                   // a hold with changes, of attempt 2
+            + "02 0178 0100010001000000 01 0179 0100010001000000 02 " // slot 1 of "x" and slot 2 of "y"
+            + "00 00 01 17 "                               // no command, and one change:
+            + "01 0500000000000000 01 01 00 00 "           // command 1 of session 5 is done, without a result;
+            + "01 00 00 01 03026e77 00 01");               // the value "nw" precedes one old version
+        var (key, store) = (new ObjectKey("y"), new KeyValueStore());
+        var states = new ReplicatedObjects(store, new SessionLimits());
+        store.ReadObject(key, Bytes("02 0162 0161"));
+
+        var hold = WPaxosWire.ReadTie(bytes).Tie!;
+        states.ApplyChange(key, Assert.Single(hold.States));
+
+        var (state, tied) = (new WireWriter(), new WireWriter());
+        store.WriteObject(key, state.Buffer);
+        WPaxosWire.WriteTied(key, states, hold, tied);
+        Assert.Equal(Bytes("02 026e77 0162"), state.ToArray());
+        Assert.Equal(1, states.SessionCount(key));
+        Assert.Equal(bytes, tied.ToArray()[..bytes.Length]);
+    }
 
     [Fact]
     public void The_lost_journals_of_a_zone_are_followed_by_its_number()

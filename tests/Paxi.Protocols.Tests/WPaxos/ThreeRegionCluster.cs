@@ -1,6 +1,7 @@
 using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
@@ -18,12 +19,14 @@ internal sealed class ThreeRegionCluster : IDisposable
 
     private readonly SimulatedClient[] _clients;
 
-    public ThreeRegionCluster(string settings = "", IProtocol? protocol = null, int nodes = 1)
+    public ThreeRegionCluster(
+        string settings = "", IProtocol? protocol = null, int nodes = 1, int level = Epoch.HighestLevel)
     {
         Simulated = new SimulatedCluster(protocol ?? WPaxosProtocol.WPaxos, new ClusterOptions
         {
             Zones = 3,
             Nodes = nodes,
+            SupportedLevel = level,
             Settings = $"grid.fz = 1\nread = leader\n{settings}",
             Network = new NetworkOptions
             {

@@ -141,6 +141,8 @@ public sealed class WPaxosWireTests : IDisposable
             new(places[0], Batch.NoOp) { Stamp = new(9, [new(7, 3)]) },
             new(places[1], Batch.NoOp, Share(ShareKind.Hold, batch, new byte[] { 7 }, default(ReadOnlyMemory<byte>)), 9),
             new(places[0], batch, Share(ShareKind.Commit, Batch.NoOp, default(ReadOnlyMemory<byte>), new byte[] { 8, 9 }), 2),
+            new(places[1], Batch.NoOp, Share(ShareKind.Hold, Batch.NoOp, new byte[] { 7 }, new byte[] { 8 }) with { HasChanges = true }, 9),
+            new(places[0], Batch.NoOp, Share(ShareKind.Commit, Batch.NoOp) with { HasChanges = true }, 2),
             new(places[1], batch, Share(ShareKind.Release, Batch.NoOp), 1),
             new(places[1], Batch.NoOp, Share(ShareKind.Abandon, Batch.NoOp), 1),
         ];

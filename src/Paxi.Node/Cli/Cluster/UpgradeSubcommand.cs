@@ -62,7 +62,7 @@ internal static class UpgradeSubcommand
 
         var upgraded = $"Every voter runs {Releases.Own}";
         var unfinished = status.VotersWithoutWriteLimits;
-        if (unfinished is [] && status.NewestEpoch?.Epoch.Level >= Epoch.NewestLevel)
+        if (unfinished is [] && status.NewestEpoch?.Epoch.Level >= Epoch.HighestLevel)
         {
             return new(ChangeOutcome.Done, $"{upgraded} at the newest feature level, so there is nothing to finish.");
         }

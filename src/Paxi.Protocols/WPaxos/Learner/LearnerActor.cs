@@ -221,6 +221,13 @@ internal sealed class LearnerActor : RoleActor
             case StatesQuery query:
                 _reader.OnStatesQuery(query, sender, Self);
                 break;
+            case GroupQuery query:
+                _reader.OnGroupQuery(query, sender, Self);
+                break;
+            case Executed group:
+                // A group's results follow its commit, so that a read in the mode "any" finds the primary changed.
+                _context.Role(KernelRoles.Gateway).Tell(group, Self);
+                break;
             case DeadKeysQuery query:
                 _sweep.OnQuery(query, isCatchingUp: _readiness.DelaysSweep(query.IsUrgent), Now);
                 break;

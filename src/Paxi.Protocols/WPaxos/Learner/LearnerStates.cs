@@ -53,7 +53,7 @@ internal sealed class LearnerStates(
             ties.Set(key, Executor.Execute(proposal, ties.Of(key), results));
             if (proposal.Share is { Kind: ShareKind.Commit or ShareKind.Release, Id: var id })
             {
-                backups.OnTransaction(key, new UInt128(id.Start, (ulong)id.Number));
+                backups.OnTransaction(key, id.Attempt);
             }
         }
     }

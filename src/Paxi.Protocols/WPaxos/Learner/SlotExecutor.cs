@@ -31,10 +31,17 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
 
         switch (share?.Kind)
         {
+            case ShareKind.Commit when share.HasChanges:
+                Apply(key, share);
+                complete(proposal);
+                return share.Of(ShareKind.Commit);
+            case ShareKind.Release when tie!.HasChanges:
+                Apply(key, tie);
+                break;
             case ShareKind.Commit:
                 ExecuteForOneObject(proposal, share, proposal.Batch, results);
                 return share.Of(ShareKind.Commit);
-            case ShareKind.Release when !tie!.IsBrief:
+            case ShareKind.Release when !tie.IsBrief:
                 ExecuteForOneObject(proposal, tie, tie.Command, results: null);
                 return null;
             case ShareKind.Release when tie.States is [var after]:
@@ -75,6 +82,14 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
             {
                 states.ReadObject(objects[index], others[index]);
             }
+        }
+    }
+
+    private void Apply(ObjectKey key, Share share)
+    {
+        foreach (var change in share.States)
+        {
+            states.ApplyChange(key, change);
         }
     }
 

@@ -15,10 +15,15 @@ internal sealed class StateReader(
     private const int MaxAnswerBytes = 4 << 20;
 
     /// <summary>
-    /// The limit for a transaction's whole states, which each replica copies to execute it, and which its brief holds
-    /// carry. The largest transaction has 32 MiB with the default of 16 versions, and an acceptor has room for 64 MiB.
+    /// The limit for a transaction's whole states below feature level 6, where its brief holds carry them. The largest
+    /// transaction has 32 MiB with the default of 16 versions, and an acceptor has room for 64 MiB.
     /// </summary>
     private const int MaxTransactionBytes = 48 << 20;
+
+    private readonly GroupRunner _groups = new(context, states, executor);
+
+    public static string ExplainLargeValues(int maxBytes) => "the objects of the transaction are too large together; "
+        + $"their current values may total {maxBytes >> 20} MiB, so use fewer in one transaction";
 
     /// <summary>Sends states that a peer lacks. If they do not fit into one answer, the peer asks again.</summary>
     public void OnStateRequest(StateRequest request)
@@ -84,18 +89,30 @@ internal sealed class StateReader(
     /// <summary>Reports the states of a transaction's objects, before and after a dry run of its command.</summary>
     public void OnStatesQuery(StatesQuery query, IActorRef router, IActorRef learner)
     {
-        foreach (var place in query.Places.Where(place => table.Executed(place.Object) > place.Slot))
+        if (IsAt(query.Places, router, learner))
+        {
+            router.Tell(ReadStates(query), learner);
+        }
+    }
+
+    public void OnGroupQuery(GroupQuery query, IActorRef router, IActorRef learner)
+    {
+        if (!query.IsAnswered && IsAt(query.Places, router, learner))
+        {
+            query.IsAnswered = true;
+            router.Tell(_groups.Try(query), learner);
+        }
+    }
+
+    private bool IsAt(IReadOnlyList<Place> places, IActorRef router, IActorRef learner)
+    {
+        foreach (var place in places.Where(place => table.Executed(place.Object) > place.Slot))
         {
             // Another replica decided that slot, and the local owner actor has not been told of its ballot.
             router.Tell(new BallotSeen(place.Object, table.Find(place.Object).Ballot), learner);
         }
 
-        if (query.Places.Any(place => table.Executed(place.Object) != place.Slot))
-        {
-            return;
-        }
-
-        router.Tell(ReadStates(query), learner);
+        return places.All(place => table.Executed(place.Object) == place.Slot);
     }
 
     private StatesKnown ReadStates(StatesQuery query)
@@ -110,15 +127,14 @@ internal sealed class StateReader(
             allBytes += whole.Length;
             if (valueBytes > query.MaxBytes)
             {
-                return new StatesKnown(query.Number, [], "the objects of the transaction are too large together; "
-                    + $"their current values may total {query.MaxBytes >> 20} MiB, so use fewer in one transaction");
+                return new StatesKnown(query.Number, [], ExplainLargeValues(query.MaxBytes));
             }
 
             if (allBytes > MaxTransactionBytes)
             {
                 return new StatesKnown(query.Number, [], "the objects of the transaction are too large together; "
                     + $"with their old versions and sessions they may total {MaxTransactionBytes >> 20} MiB, "
-                    + "so use fewer in one transaction, or keep fewer versions with `paxi retention`");
+                    + "so use fewer in one transaction. In wpaxos, `paxi upgrade finish` removes this limit");
             }
 
             var isPrimary = read.Count == 0;

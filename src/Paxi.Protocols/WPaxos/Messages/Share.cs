@@ -33,7 +33,11 @@ public enum ShareKind : byte
 
 /// <summary>Uniquely identifies one attempt at a transaction.</summary>
 /// <param name="Start">The proposer's incarnation ID, as in <see cref="Accepts"/>.</param>
-public readonly record struct TransactionId(ulong Start, long Number);
+public readonly record struct TransactionId(ulong Start, long Number)
+{
+    /// <summary>The ID as observers and backups know it.</summary>
+    internal UInt128 Attempt => new(Start, (ulong)Number);
+}
 
 /// <summary>
 /// A transaction record in the log of one object. A replica needs only that object's state to execute it, because the
@@ -41,21 +45,22 @@ public readonly record struct TransactionId(ulong Start, long Number);
 /// first object (the primary).
 /// <code>
 /// Kind         Standard term   In the log of    Locks   States
-/// Hold         prepare         another object   yes     all states before the transaction, with its own left empty
-/// brief Hold   prepare         another object   yes     its own state after the transaction, if that has changed
-/// Commit       commit          the primary      yes     all states before the transaction, with its own left empty
+/// Hold         prepare         another object   yes     its own object's changes, in order
+/// Commit       commit          the primary      yes     the same
 /// Release      apply           another object   no      none
 /// Abandon      abort           another object   no      none
 /// Refusal      reject          the primary      no      one element, which is the reason in UTF-8
 /// </code>
-/// The states of other objects need no old versions, and only the primary's needs its sessions.
+/// Below feature level 6, a hold and a commit have the states of all other objects before the transaction instead, and
+/// each replica executes the command. Those states need no old versions, and only the primary's needs its sessions. A
+/// brief hold then has only its own object's whole state after the transaction, if that has changed.
 /// </summary>
 /// <param name="Places">
 /// The place of the commit, followed by those of the holds, ascending. They have the ballots in which the proposer
 /// owned the objects.
 /// </param>
 /// <param name="Command">The transaction's command in a hold, unless <see cref="IsBrief"/>; otherwise empty.</param>
-/// <param name="States">The encoded states of objects, or a reason, as the table shows.</param>
+/// <param name="States">Encoded changes or states of objects, or a reason, as the table shows.</param>
 public sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Place> Places, Batch Command,
     IReadOnlyList<ReadOnlyMemory<byte>> States)
 {
@@ -65,12 +70,15 @@ public sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Place
     /// <summary>The place of the commit, in the log of the first object.</summary>
     internal Place Primary => Places[0];
 
+    /// <summary>Whether <see cref="States"/> has changes, as in the holds and commits of feature level 6.</summary>
+    internal bool HasChanges { get; init; }
+
     /// <summary>The approximate encoded size, in bytes.</summary>
     public int Size =>
         32 + WPaxosWire.SizeOf(Places) + Command.Payload.Length + States.Sum(static state => 4 + state.Length);
 
     /// <summary>The part of <see cref="Size"/> that is the new state of the record's own object.</summary>
-    internal int OwnBytes => IsBrief && States is [var after] ? after.Length : 0;
+    internal int OwnBytes => IsBrief || HasChanges ? States.Sum(static state => 4 + state.Length) : 0;
 
     /// <summary>The objects of the places.</summary>
     public ObjectKey[] Objects() => [.. Places.Select(static place => place.Object)];
@@ -97,7 +105,7 @@ public sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Place
 
     /// <summary>
     /// Whether this is a hold that has the transaction's result instead of its command. It lists only the primary and
-    /// its own place, and has its own object's state after the transaction, if that has changed.
+    /// its own place, and has only its own object's changes or new state.
     /// </summary>
     public bool IsBrief => Kind == ShareKind.Hold && Command.IsNoOp;
 

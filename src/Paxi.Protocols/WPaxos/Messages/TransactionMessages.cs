@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos.Messages;
@@ -69,6 +70,39 @@ internal sealed record StatesQuery(long Number, IReadOnlyList<Place> Places, int
 /// <param name="Refusal">Why the states are too large to be reported; null if they are not.</param>
 internal sealed record StatesKnown(long Number, IReadOnlyList<TransactionState> States, string? Refusal = null)
     : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Router → learner: execute these transactions as a dry run, on the states after these slots. Like a
+/// <see cref="StatesQuery"/>, it is answered only if every object is exactly at its slot.
+/// </summary>
+/// <param name="Places">The objects of all the transactions, in ascending order.</param>
+/// <param name="MaxBytes">The limit for the current values of one transaction.</param>
+internal sealed record GroupQuery(
+    TransactionId Id, IReadOnlyList<Place> Places, int MaxBytes,
+    IReadOnlyList<(ObjectKey[] Objects, Batch Command)> Transactions) : INoSerializationVerificationNeeded
+{
+    /// <summary>Only the learner uses this. The query is repeated on a timer, and a dry run may take longer.</summary>
+    public bool IsAnswered { get; set; }
+}
+
+/// <summary>The answer to a <see cref="GroupQuery"/>.</summary>
+internal sealed class GroupTried(long number, int objects) : INoSerializationVerificationNeeded
+{
+    public long Number => number;
+
+    /// <summary>How many of the first transactions were executed.</summary>
+    public int Count { get; set; }
+
+    /// <summary>Their changes of each object, in the order of the places.</summary>
+    public List<ReadOnlyMemory<byte>>[] Changes { get; } =
+        [.. Enumerable.Range(0, objects).Select(static _ => new List<ReadOnlyMemory<byte>>())];
+
+    /// <summary>Their results, which are valid only once the commit is decided.</summary>
+    public List<ResultBlock> Results { get; } = [];
+
+    /// <summary>Why not even the first one was executed; otherwise null.</summary>
+    public string? Refusal { get; set; }
+}
 
 /// <summary>The encoded state of one object of a transaction.</summary>
 /// <param name="Before">The whole state before the transaction.</param>

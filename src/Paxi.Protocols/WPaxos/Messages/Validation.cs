@@ -100,8 +100,8 @@ internal static class Validation
             return false;
         }
 
-        // An outcome answers exactly one command, which is the transaction.
-        if (isOutcome && proposal.Batch.Count != 1)
+        // An outcome answers exactly one command, which is the transaction, unless it commits a group.
+        if (isOutcome && !share.HasChanges && proposal.Batch.Count != 1)
         {
             return false;
         }
@@ -115,6 +115,8 @@ internal static class Validation
         var hasAllStates = share.States.Count == share.Places.Count;
         return share.Kind switch
         {
+            _ when share.HasChanges => share.Command.IsNoOp && proposal.Batch.IsNoOp != isOutcome,
+
             // A brief hold carries only its own new state, if that has changed.
             ShareKind.Hold when share.IsBrief => share.States.Count <= 1,
 

@@ -13,6 +13,9 @@ internal static partial class WPaxosWire
     /// <summary>Precedes a proposal's stamp. Releases up to 0.6.0 refuse it as an unknown kind of share.</summary>
     private const byte StampTag = 6;
 
+    /// <summary>Precedes a share with changes. Releases up to 0.8.0 refuse it in the same way.</summary>
+    private const byte ChangesTag = 7;
+
     private delegate T ItemReader<out T>(ref WireReader reader);
 
     /// <summary>Returns the proposal with its encoding cached, if it is small.</summary>
@@ -80,6 +83,11 @@ internal static partial class WPaxosWire
 
     private static void WriteShare(Share? share, WireWriter writer)
     {
+        if (share is { HasChanges: true })
+        {
+            writer.Byte(ChangesTag);
+        }
+
         writer.Byte((byte)(share?.Kind ?? 0));
         if (share is null)
         {
@@ -100,7 +108,9 @@ internal static partial class WPaxosWire
             return null;
         }
 
-        if (kind > ShareKind.Refusal)
+        var hasChanges = (byte)kind == ChangesTag;
+        kind = hasChanges ? (ShareKind)reader.Byte() : kind;
+        if (hasChanges ? kind is not (ShareKind.Hold or ShareKind.Commit) : kind > ShareKind.Refusal)
         {
             throw new WireFormatException($"{(byte)kind} is no kind of a share in a transaction");
         }
@@ -108,7 +118,8 @@ internal static partial class WPaxosWire
         var id = new TransactionId(reader.UInt64(), reader.VarInt());
         var places = ReadPlaces(ref reader);
         var command = ReadBatch(ref reader);
-        return new Share(kind, id, places, command, ReadList(ref reader, 1, static (ref reader) => reader.Bytes()));
+        var states = ReadList(ref reader, 1, static (ref reader) => reader.Bytes());
+        return new Share(kind, id, places, command, states) { HasChanges = hasChanges };
     }
 
     public static void WriteObject(ObjectKey key, WireWriter writer) => writer.Bytes(key.Span);

@@ -338,7 +338,7 @@ internal sealed class RouterActor : RoleActor
         _reads.Send();
         _announcer.OnFlush();
         _reads.TellLearner();
-        _coordinator.AskLearner();
+        _coordinator.OnFlush();
         _routes.SendForwarded();
     }
 

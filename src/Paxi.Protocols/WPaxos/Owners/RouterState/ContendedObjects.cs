@@ -17,7 +17,8 @@ namespace Paxi.Protocols.WPaxos.Owners.RouterState;
 //   2. A transaction runs at the replica with the highest priority that claims any of its objects. That is checked
 //      again before each object is reserved. The same replica settles what an aborted attempt has left.
 //   3. A replica does not hand over a claimed object, and a request for that object alone does not steal it.
-//   4. Within a replica, transactions reserve their objects in ascending order, and wait for each in FIFO order.
+//   4. Within a replica, transactions reserve their objects in ascending order, and wait for each in FIFO order. From
+//      feature level 6 on, they first wait in TransactionQueue, and "transaction" below means a whole group.
 //
 // Assume that no replica fails, that messages arrive in time, and that distances are stable. If transactions keep
 // aborting each other, some replicas claim objects (1). Let W be the one with the highest priority. Once its claim of

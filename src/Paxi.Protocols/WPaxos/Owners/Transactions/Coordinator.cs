@@ -23,8 +23,9 @@ namespace Paxi.Protocols.WPaxos.Owners.Transactions;
 /// Settlement          Reserving → Releasing → Closing               if the primary has the commit
 ///                     Reserving → Fencing → Releasing               if it has not; the holds are abandoned
 /// </code>
-/// An attempt fails in any step if it loses an object or makes no progress. After a backoff, a client's transaction is
-/// routed again, and a settlement begins again if <see cref="Rechecking"/> shows that it is still needed.
+/// From feature level 6 on, a client's transaction first waits in the <see cref="TransactionQueue"/>, and an attempt
+/// serves a whole group. An attempt fails in any step if it loses an object or makes no progress. After a backoff, its
+/// transactions are routed again, and a settlement begins again if <see cref="Rechecking"/> shows that it is needed.
 /// ContendedObjects.cs shows why transactions do not abort each other forever.
 /// </summary>
 internal sealed class Coordinator(
@@ -44,12 +45,16 @@ internal sealed class Coordinator(
     private const int MaxAttempts = 6;
     private const int MaxDoublings = 5;
 
-    /// <summary>The election timeouts for which an attempt may make no progress.</summary>
+    /// <summary>The election timeouts for which an attempt may make no progress, and a transaction may wait.</summary>
     private const int ProgressTimeouts = 3;
 
     /// <summary>The round trips from asking a replica to settle a transaction until its last object is free.</summary>
     private const int RoundTrips = 6;
 
+    /// <summary>The <see cref="Actors.Epochs.Epoch.Level"/> from which all replicas know shares with changes.</summary>
+    private const int GroupLevel = 6;
+
+    private readonly TransactionQueue _queue = new();
     private readonly TransactionRoutes _routing = new(router, owners, routes, moves);
     private readonly SortedDictionary<long, Transaction> _running = [];
 
@@ -57,8 +62,8 @@ internal sealed class Coordinator(
     private readonly List<Transaction> _backingOff = [];
 
     /// <summary>
-    /// The commands of the client transactions that run or back off. A client's retry in the meantime would only add
-    /// contention for the same objects.
+    /// The commands of the client transactions that wait, run or back off. A client's retry in the meantime would only
+    /// add contention for the same objects.
     /// </summary>
     private readonly HashSet<(ulong Session, long Sequence)> _commands = [];
 
@@ -69,11 +74,11 @@ internal sealed class Coordinator(
     /// <summary>The sum of <see cref="Transaction.ParallelObjects"/> of the running transactions.</summary>
     private int _parallelObjects;
 
-    /// <summary>The number of transactions in progress.</summary>
-    public int Count => _running.Count;
+    /// <summary>The number of attempts in progress and of waiting transactions.</summary>
+    public int Count => _running.Count + _queue.Count;
 
     /// <summary>Whether no transaction is under way or waits for another attempt.</summary>
-    public bool IsIdle => _running.Count == 0 && _backingOff.Count == 0;
+    public bool IsIdle => Count == 0 && _backingOff.Count == 0;
 
     public long Committed { get; private set; }
 
@@ -97,6 +102,9 @@ internal sealed class Coordinator(
                 return true;
             case StatesKnown known:
                 OnStatesKnown(known);
+                return true;
+            case GroupTried tried:
+                OnGroupTried(tried);
                 return true;
             case TieKnown known:
                 SettleIfStillTied(known);
@@ -125,16 +133,16 @@ internal sealed class Coordinator(
     /// <param name="objects">The objects of the request's only command, ascending.</param>
     public void Submit(ObjectKey[] objects, OwnedRequest request)
     {
-        if (!_commands.Contains(CommandOf(request)))
+        var transaction = new TransactionRequest(objects, request, router.Now);
+        if (!_commands.Contains(transaction.Command))
         {
-            // A refusal needs only the primary, even if the other objects have no quorum.
-            var refusal = _routing.ExplainMixedRules(objects);
-            Route(refusal is null ? objects : objects[..1], request, refusal, failures: 0, router.Now);
+            Route(_routing.ExplainMixedRules(objects) is { } reason ? transaction.RefusedFor(reason) : transaction);
         }
     }
 
-    private void Route(ObjectKey[] objects, OwnedRequest request, string? refusal, int failures, TimeSpan since)
+    private void Route(TransactionRequest transaction)
     {
+        var (objects, request, _) = transaction;
         if (_routing.TryForward(objects, request))
         {
             return;
@@ -143,36 +151,71 @@ internal sealed class Coordinator(
         if (!HasRoomFor(objects) || !_routing.MayReserve(objects))
         {
             router.Drop(request);
+            return;
+        }
+
+        Admit(transaction with { Origin = _routing.OriginOf(objects, request) });
+    }
+
+    private bool HasRoomFor(ObjectKey[] objects) => Count < MaxTransactions
+        + (Array.Exists(objects, key => reservations.HasQueue(key) || _queue.IsWanted(key)) ? 0 : UnqueuedReserve);
+
+    private bool MayBeGrouped(TransactionRequest transaction) =>
+        router.Replica.Epoch.Level >= GroupLevel && transaction.Refusal is null;
+
+    private void Admit(TransactionRequest transaction)
+    {
+        owners.Waiting += transaction.Request.Batch.Count;
+        _commands.Add(transaction.Command);
+        if (MayBeGrouped(transaction) && _queue.TryAdd(transaction))
+        {
+            Array.ForEach(transaction.Objects, key => _routing.OnQueued(key, transaction, _queue.UserOf(key)));
         }
         else
         {
-            owners.Waiting += request.Batch.Count;
-            _commands.Add(CommandOf(request));
-            Begin(new ClientTransaction(++_lastNumber, objects, request, failures, since)
-            {
-                Refusal = refusal,
-                Origin = _routing.OriginOf(objects, request),
-            });
+            ReserveNext(CreateAttempt([transaction]));
         }
     }
 
-    private bool HasRoomFor(ObjectKey[] objects) =>
-        _running.Count < MaxTransactions + (Array.Exists(objects, reservations.HasQueue) ? 0 : UnqueuedReserve);
-
-    private static (ulong Session, long Sequence) CommandOf(OwnedRequest request)
+    private void Dismiss(TransactionRequest transaction)
     {
-        var reader = new BatchReader(request.Batch);
-        _ = reader.NextBlock() && reader.NextCommand();
-        return (reader.Session, reader.Sequence);
+        owners.Waiting -= transaction.Request.Batch.Count;
+        _commands.Remove(transaction.Command);
+    }
+
+    private ClientTransaction CreateAttempt(TransactionRequest[] group)
+    {
+        var attempt = new ClientTransaction(++_lastNumber, group);
+        _running.Add(attempt.Number, attempt);
+        if (MayBeGrouped(group[0]))
+        {
+            _queue.Occupy(attempt);
+        }
+
+        return attempt;
+    }
+
+    /// <summary>Groups are formed in a flush, so that the objects that one round has freed count together.</summary>
+    private void BeginGroups()
+    {
+        foreach (var attempt in _queue.HasChanged ? _queue.TakeGroups().ConvertAll(CreateAttempt) : [])
+        {
+            if (!TryRedirect(attempt))
+            {
+                ReserveNext(attempt);
+            }
+        }
+    }
+
+    private void FlushIfQueueHasChanged()
+    {
+        if (_queue.HasChanged)
+        {
+            router.Flusher.Queue();
+        }
     }
 
     // Reserving.
-
-    private void Begin(Transaction transaction)
-    {
-        _running.Add(transaction.Number, transaction);
-        ReserveNext(transaction);
-    }
 
     /// <summary>
     /// Runs phase 1 for the remaining objects in parallel. In a burst, they could fill the <see cref="Phase1Window"/>
@@ -206,9 +249,9 @@ internal sealed class Coordinator(
             owners.Claim(key)
                 .Tell(new Reserve(transaction.Number, IsFirst: transaction.Reserved.Count == 0), router.Actor);
         }
-        else
+        else if (transaction is ClientTransaction client)
         {
-            _routing.OnQueued(key, transaction, reservations.HolderOf(key));
+            _routing.OnQueued(key, client.Requests[0], reservations.HolderOf(key));
         }
 
         TakeOverInParallel(transaction);
@@ -263,22 +306,59 @@ internal sealed class Coordinator(
     }
 
     /// <summary>Call this after the learner has been sent the decisions.</summary>
-    public void AskLearner()
+    public void OnFlush()
     {
         foreach (var transaction in _toAsk)
         {
+            if (transaction is ClientTransaction { Step: Executing { Primary: var commit }, Results: { } results })
+            {
+                router.Tell(WPaxosRoles.Learner, new Executed(commit.Slot, commit.Ballot, commit.Slot, results));
+            }
+
             AskLearner(transaction);
         }
 
         _toAsk.Clear();
+        BeginGroups();
     }
 
-    /// <summary>A brief hold needs a dry run. With two objects, only one is held, so it would save nothing.</summary>
-    private void AskLearner(Transaction transaction) =>
-        router.Tell(WPaxosRoles.Learner, transaction is ClientTransaction { Step: Reading } client
-            ? new StatesQuery(client.Number, client.Places(after: 0), TransactionShares.MaxStateBytes,
-                Tried: client.Objects.Length > 2 && HasClusterId ? client.Request.Batch : null)
-            : new TieQuery(transaction.Objects[0], 0));
+    private void AskLearner(Transaction transaction) => router.Tell(WPaxosRoles.Learner, transaction switch
+    {
+        ClientTransaction { Step: Reading, Requests: [var first, ..] } group when MayBeGrouped(first) =>
+            group.Query ??= new GroupQuery(IdOf(group), group.Places(after: 0), TransactionShares.MaxStateBytes,
+                Array.ConvertAll(group.Requests, static one => (one.Objects, one.Request.Batch))),
+
+        // A brief hold needs a dry run. With two objects, only one is held, so it would save nothing.
+        ClientTransaction { Step: Reading, Requests: [var only] } client =>
+            new StatesQuery(client.Number, client.Places(after: 0), TransactionShares.MaxStateBytes,
+                Tried: client.Objects.Length > 2 && HasClusterId ? only.Request.Batch : null),
+        _ => new TieQuery(transaction.Objects[0], 0),
+    });
+
+    private TransactionId IdOf(ClientTransaction attempt) => new(router.Start, attempt.Number);
+
+    private void OnGroupTried(GroupTried tried)
+    {
+        if (_running.GetValueOrDefault(tried.Number) is not ClientTransaction { Step: Reading } group)
+        {
+            return;
+        }
+
+        var shares = new GroupShares(IdOf(group), group.Places(after: 1), tried);
+        var count = Math.Max(tried.Count, 1);
+        _queue.Return(group.Requests[count..]);
+        group.Requests = group.Requests[..count];
+        if (shares.Refusal is { } reason)
+        {
+            End(group);
+            Admit(group.Requests[0].RefusedFor(reason));
+        }
+        else
+        {
+            group.Results = tried.Results;
+            PlaceHolds(group, shares.Holds, new PlacingHolds(shares.Commit, GroupShares.Name(group.Requests)));
+        }
+    }
 
     private void OnStatesKnown(StatesKnown known)
     {
@@ -287,21 +367,26 @@ internal sealed class Coordinator(
             return;
         }
 
-        ExtendDeadline(transaction);
-        var id = new TransactionId(router.Start, transaction.Number);
-        var shares = new TransactionShares(id, transaction.Request.Batch, transaction.Places(after: 1), known);
-        if (shares.Refusal(transaction.Refusal) is { } refusal)
+        var command = transaction.Requests[0].Request.Batch;
+        var shares = new TransactionShares(IdOf(transaction), command, transaction.Places(after: 1), known);
+        if (shares.Refusal(transaction.Requests[0].Refusal) is { } refusal)
         {
             Refuse(transaction, refusal);
-            return;
         }
+        else
+        {
+            PlaceHolds(transaction, shares.Holds, new PlacingHolds(shares.Commit(), command));
+        }
+    }
 
-        (transaction.Id, transaction.Step) = (id, new PlacingHolds(shares.Commit()));
+    private void PlaceHolds(ClientTransaction transaction, Share[] holds, PlacingHolds step)
+    {
+        ExtendDeadline(transaction);
+        (transaction.Id, transaction.Step) = (step.Commit.Id, step);
         for (var index = 1; index < transaction.Objects.Length; index++)
         {
-            var hold = shares.Holds[index - 1];
-            transaction.Reserved[index] = transaction.Reserved[index] with { Tie = hold };
-            Propose(transaction, index, Batch.NoOp, hold);
+            transaction.Reserved[index] = transaction.Reserved[index] with { Tie = holds[index - 1] };
+            Propose(transaction, index, Batch.NoOp, holds[index - 1]);
         }
     }
 
@@ -311,15 +396,17 @@ internal sealed class Coordinator(
     /// </summary>
     private void Refuse(ClientTransaction transaction, Share refusal)
     {
+        var request = transaction.Requests[0].Request;
         if (HasClusterId)
         {
+            ExtendDeadline(transaction);
             transaction.Step = new Closing();
-            Propose(transaction, 0, transaction.Request.Batch, refusal);
+            Propose(transaction, 0, request.Batch, refusal);
         }
         else
         {
             End(transaction);
-            router.Drop(transaction.Request);
+            router.Drop(request);
         }
     }
 
@@ -368,18 +455,18 @@ internal sealed class Coordinator(
     {
         switch (transaction, transaction.Step)
         {
-            case (ClientTransaction client, PlacingHolds holding):
-                client.Step = new Committing(holding.Commit.Primary);
-                Propose(client, 0, client.Request.Batch, holding.Commit);
+            case (_, PlacingHolds holding):
+                transaction.Step = new Committing(holding.Commit.Primary);
+                Propose(transaction, 0, holding.Command, holding.Commit);
                 break;
-            case (_, Committing { Primary: var primary }):
+            case (ClientTransaction client, Committing { Primary: var primary }):
                 if (slot != primary.Slot)
                 {
                     throw new InvariantException("a commit is decided in the slot that its holds name",
                         $"they name slot {primary.Slot} of {primary.Object}, and it is in {slot}");
                 }
 
-                Committed++;
+                Committed += client.Requests.Length;
                 WaitForLearner(transaction, new Executing(primary));
                 break;
             case (Settlement, Fencing):
@@ -476,7 +563,8 @@ internal sealed class Coordinator(
         }
         else if (mayReserve)
         {
-            Begin(settlement);
+            _running.Add(settlement.Number, settlement);
+            ReserveNext(settlement);
         }
         else
         {
@@ -556,6 +644,8 @@ internal sealed class Coordinator(
 
     private void Unreserve(Transaction transaction, ObjectKey key, bool isStale = false)
     {
+        _queue.Free(key, transaction);
+        FlushIfQueueHasChanged();
         if (!reservations.Release(key, transaction))
         {
             return;
@@ -577,10 +667,7 @@ internal sealed class Coordinator(
         }
     }
 
-    /// <summary>
-    /// Forwards a transaction that is still reserving, if another replica has claimed one of its objects since it
-    /// began, or if its first object is moving and would be lost halfway.
-    /// </summary>
+    /// <summary>Ends an attempt that is still reserving, if one of its transactions should run elsewhere.</summary>
     private bool TryRedirect(Transaction transaction)
     {
         if (transaction is not ClientTransaction client)
@@ -588,15 +675,21 @@ internal sealed class Coordinator(
             return false;
         }
 
-        var coordinator = _routing.ClaimantOf(client.Objects, client.Request.Asked)
-            ?? (client.Reserved is [] ? moves.TargetFor(client.Objects[0], client.Request) : null);
-        if (coordinator is not { } target || target == router.Self)
+        var requests = client.Requests;
+        var targets = Array.ConvertAll(requests, one => _routing.FindNewCoordinator(one, client.Reserved.Count > 0));
+        if (Array.TrueForAll(targets, static target => target is null))
         {
             return false;
         }
 
+        _queue.Return([.. requests.Where((_, index) => targets[index] is null)]);
+        client.Requests = [.. requests.Where((_, index) => targets[index] is not null)];
         End(client);
-        routes.Forward(target, client.Request);
+        foreach (var (target, leaving) in targets.OfType<ReplicaId>().Zip(client.Requests))
+        {
+            routes.Forward(target, leaving.Request);
+        }
+
         return true;
     }
 
@@ -609,8 +702,7 @@ internal sealed class Coordinator(
 
         if (transaction is ClientTransaction client)
         {
-            owners.Waiting -= client.Request.Batch.Count;
-            _commands.Remove(CommandOf(client.Request));
+            Array.ForEach(client.Requests, Dismiss);
         }
 
         foreach (var key in transaction.Objects)
@@ -634,6 +726,14 @@ internal sealed class Coordinator(
     /// <summary>Fails the attempts that are past their deadline, and repeats the questions to the learner.</summary>
     public void OnTick()
     {
+        foreach (var expired in _queue.RemoveBefore(router.Now - (ProgressTimeouts * router.Options.ElectionTimeout)))
+        {
+            Dismiss(expired);
+            router.Drop(expired.Request);
+        }
+
+        FlushIfQueueHasChanged();
+
         // A failure can end other transactions, by redirecting them.
         foreach (var transaction in _running.Values.ToArray().Where(running => _running.ContainsKey(running.Number)))
         {
@@ -663,16 +763,22 @@ internal sealed class Coordinator(
         if (transaction is not ClientTransaction client)
         {
             RetryLater(transaction);
+            return;
         }
-        else if (client.Step is Reserving or Reading or PlacingHolds && client.Failures + 1 < MaxAttempts
-            && router.Now - client.Since < router.Options.MaxWait && _backingOff.Count < MaxTransactions)
+
+        var hasRoom = _backingOff.Sum(static one => (one as ClientTransaction)?.Requests.Length ?? 1) < MaxTransactions;
+        var mayRetry = client.Requests.ToLookup(one => hasRoom && client.Step is Reserving or Reading or PlacingHolds
+            && one.Failures + 1 < MaxAttempts && router.Now - one.Since < router.Options.MaxWait);
+        foreach (var dropped in mayRetry[false])
         {
-            _commands.Add(CommandOf(client.Request));
+            router.Drop(dropped.Request);
+        }
+
+        client.Requests = [.. mayRetry[true]];
+        if (client.Requests.Length > 0)
+        {
+            _commands.UnionWith(client.Requests.Select(static one => one.Command));
             RetryLater(client);
-        }
-        else
-        {
-            router.Drop(client.Request);
         }
     }
 
@@ -706,8 +812,11 @@ internal sealed class Coordinator(
         if (transaction is ClientTransaction client)
         {
             _backingOff.Remove(client);
-            _commands.Remove(CommandOf(client.Request));
-            Route(client.Objects, client.Request, client.Refusal, client.Failures + 1, client.Since);
+            foreach (var request in client.Requests)
+            {
+                _commands.Remove(request.Command);
+                Route(request with { Failures = request.Failures + 1 });
+            }
         }
         else if (transaction is Settlement settlement)
         {

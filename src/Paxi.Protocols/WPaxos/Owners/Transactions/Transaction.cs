@@ -1,4 +1,5 @@
-using Paxi.Actors;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
 
@@ -44,30 +45,26 @@ internal abstract class Transaction(long number, ObjectKey[] objects, int failur
         [.. Reserved.Select(reserved => new Place(reserved.Object, reserved.Ballot, reserved.Decided + after))];
 }
 
-/// <summary>A transaction that a client has requested.</summary>
-/// <param name="request">A request with exactly one command.</param>
-/// <param name="since">When the request arrived.</param>
-internal sealed class ClientTransaction(
-    long number, ObjectKey[] objects, OwnedRequest request, int failures, TimeSpan since)
-    : Transaction(number, objects, failures)
+/// <summary>An attempt at a group of transactions, which commit together.</summary>
+internal sealed class ClientTransaction(long number, TransactionRequest[] requests) : Transaction(
+    number,
+    requests is [var only] ? only.Objects : [.. requests.SelectMany(static one => one.Objects).Distinct().Order()],
+    requests.Min(static one => one.Failures))
 {
-    public OwnedRequest Request => request;
+    /// <summary>The transactions in the order of execution. Some may leave, but their objects stay.</summary>
+    public TransactionRequest[] Requests { get; set; } = requests;
 
-    public TimeSpan Since => since;
+    /// <summary>The request for the dry run; null before it is first sent, and below feature level 6.</summary>
+    public GroupQuery? Query { get; set; }
 
-    /// <inheritdoc cref="TransactionRoutes.OriginOf"/>
-    public ReplicaId Origin { get; init; }
+    /// <summary>The results of the dry run; null if the learner executes the commit and answers by itself.</summary>
+    public IReadOnlyList<ResultBlock>? Results { get; set; }
 
     /// <summary>The unfinished transaction that made this attempt fail; null if there was none.</summary>
     public TransactionId? BlockedBy => Step is TransactionStep.Reserving ? Reserved.LastOrDefault()?.Tie?.Id : null;
 
     /// <summary>A retry must not disturb a competing transaction before it has won the objects in front.</summary>
     public override bool MayTakeInParallel => Failures == 0;
-
-    /// <summary>
-    /// The reason to refuse it regardless of any state, or null. With a reason, only the primary is used.
-    /// </summary>
-    public string? Refusal { get; init; }
 
     /// <summary>Whether its last slot is decided.</summary>
     public bool IsComplete => Step is TransactionStep.Closing && Undecided.Count == 0;
@@ -104,12 +101,13 @@ internal abstract record TransactionStep
     /// <summary>The owner actor of the next object must reserve it.</summary>
     internal sealed record Reserving : TransactionStep;
 
-    /// <summary>The learner must report the states of the objects.</summary>
+    /// <summary>The learner must report the dry run, or the states of the objects.</summary>
     internal sealed record Reading : TransactionStep;
 
     /// <summary>The holds must be decided.</summary>
     /// <param name="Commit">The share that is proposed at the primary afterwards.</param>
-    internal sealed record PlacingHolds(Share Commit) : TransactionStep;
+    /// <param name="Command">The batch of that proposal.</param>
+    internal sealed record PlacingHolds(Share Commit, Batch Command) : TransactionStep;
 
     /// <summary>The commit must be decided.</summary>
     internal sealed record Committing(Place Primary) : TransactionStep;

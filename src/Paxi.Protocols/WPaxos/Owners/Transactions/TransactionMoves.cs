@@ -28,8 +28,17 @@ internal sealed class TransactionMoves(
         }
     }
 
-    /// <summary>Call this when the first object is free, and before the next transaction reserves it.</summary>
-    public void OnCompleted(ClientTransaction transaction)
+    /// <summary>Call this when the primary is free, and before the next transaction reserves it.</summary>
+    public void OnCompleted(ClientTransaction group)
+    {
+        HashSet<ObjectKey> handedOver = [];
+        foreach (var transaction in group.Requests)
+        {
+            OnCompleted(transaction, handedOver);
+        }
+    }
+
+    private void OnCompleted(TransactionRequest transaction, HashSet<ObjectKey> handedOver)
     {
         var (first, asked) = (transaction.Objects[0], transaction.Request.Asked);
         if (contended.ClaimantOf(transaction.Objects, asked) is not null)
@@ -41,9 +50,9 @@ internal sealed class TransactionMoves(
 
         if (table[first] is { IsOwned: true } row)
         {
-            if (moves.Record(first, row.Ballot, asked, isTransaction: true))
+            if (!handedOver.Contains(first) && moves.Record(first, row.Ballot, asked, isTransaction: true))
             {
-                moves.HandOver(first, asked);
+                HandOver(first, asked);
             }
 
             returns.OnUsed(first);
@@ -54,7 +63,16 @@ internal sealed class TransactionMoves(
         {
             _ = moves.Record(key, table[key].Ballot, asked, isTransaction: true);
             returns.Postpone(key);
-            if (target is { } to && reservations.HolderOf(key) is null)
+            if (target is { } to)
+            {
+                HandOver(key, to);
+            }
+        }
+
+        void HandOver(ObjectKey key, ReplicaId to)
+        {
+            // The objects after the primary are free earlier, so the next transaction may have them.
+            if (reservations.HolderOf(key) is null && handedOver.Add(key))
             {
                 moves.HandOver(key, to);
             }

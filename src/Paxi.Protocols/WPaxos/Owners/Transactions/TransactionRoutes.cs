@@ -83,12 +83,23 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
     /// Claims an object for which transactions from different origins queue, although none was aborted. A move would
     /// interrupt that queue, and a faster replica should get the chance to serve it.
     /// </summary>
-    public void OnQueued(ObjectKey key, Transaction waiting, Transaction? holder)
+    public void OnQueued(ObjectKey key, TransactionRequest waiting, Transaction? holder)
     {
-        if (waiting is ClientTransaction next && holder is ClientTransaction first && next.Origin != first.Origin)
+        if (holder is ClientTransaction running && Array.Exists(running.Requests, one => one.Origin != waiting.Origin))
         {
-            router.Contended.Claim(key, next.Origin);
+            router.Contended.Claim(key, waiting.Origin);
         }
+    }
+
+    /// <summary>
+    /// Where a transaction that has not proposed anything should continue; null for here. Another replica may have
+    /// claimed one of its objects since it arrived, or its first object may be moving and would be lost halfway.
+    /// </summary>
+    public ReplicaId? FindNewCoordinator(TransactionRequest waiting, bool hasReserved)
+    {
+        var coordinator = ClaimantOf(waiting.Objects, waiting.Request.Asked)
+            ?? (hasReserved ? null : moves.TargetFor(waiting.Objects[0], waiting.Request));
+        return coordinator == router.Self ? null : coordinator;
     }
 
     private bool TryForwardToOwner(ObjectKey[] objects, OwnedRequest request)

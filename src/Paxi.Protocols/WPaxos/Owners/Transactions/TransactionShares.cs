@@ -5,12 +5,12 @@ using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Owners.Transactions;
 
-/// <summary>Builds the shares (log records) that a transaction proposes in the logs of its objects.</summary>
+/// <summary>Builds a refusal, and the shares (log records) of a transaction below feature level 6.</summary>
 /// <param name="places">The next slot of each object, the primary first.</param>
 /// <param name="known">The states of the objects, as the learner reported them.</param>
 internal sealed class TransactionShares(TransactionId id, Batch command, Place[] places, StatesKnown known)
 {
-    /// <summary>The limit for the current values of a transaction's objects, which are sent to the acceptors.</summary>
+    /// <summary>The limit for the current values of a transaction's objects, which may be sent to acceptors.</summary>
     public const int MaxStateBytes = 2 << 20;
 
     /// <summary>The limit for one proposal, with two more names for the enclosing message.</summary>
@@ -19,7 +19,7 @@ internal sealed class TransactionShares(TransactionId id, Batch command, Place[]
     private readonly Share _template =
         new(ShareKind.Commit, id, places, Batch.NoOp, [.. known.States.Select(static state => state.Input)]);
 
-    private readonly int _nameBytes = 2 * places.Max(static place => place.Object.Length);
+    private readonly int _nameBytes = NameBytes(places);
 
     /// <summary>The holds of the objects after the primary.</summary>
     public Share[] Holds => field ??= [.. Enumerable.Range(1, places.Length - 1).Select(Hold)];
@@ -27,7 +27,8 @@ internal sealed class TransactionShares(TransactionId id, Batch command, Place[]
     /// <summary>The share that refuses the transaction; null if there is no reason and it is not too large.</summary>
     public Share? Refusal(string? reason)
     {
-        reason ??= known.Refusal ?? ExplainOversize();
+        reason ??= known.Refusal ?? ExplainOversize(
+            places, Math.Max(Commit().Size + command.Payload.Length, Holds.Max(static hold => hold.Size)));
         return reason is null
             ? null
             : new Share(ShareKind.Refusal, id, [_template.Primary], Batch.NoOp, [Encoding.UTF8.GetBytes(reason)]);
@@ -35,13 +36,16 @@ internal sealed class TransactionShares(TransactionId id, Batch command, Place[]
 
     public Share Commit() => WithoutOwnState(0, ShareKind.Commit, Batch.NoOp);
 
-    private string? ExplainOversize()
+    /// <summary>Null if the largest proposal of a transaction in these places fits into a message.</summary>
+    public static string? ExplainOversize(Place[] places, int proposalBytes)
     {
-        var size = _nameBytes + Math.Max(Commit().Size + command.Payload.Length, Holds.Max(static hold => hold.Size));
+        var size = NameBytes(places) + proposalBytes;
         return size <= MaxShareBytes ? null : string.Create(CultureInfo.InvariantCulture,
             $"the transaction is too large with the names and states of its objects: "
                 + $"{size} bytes, at most {MaxShareBytes}");
     }
+
+    private static int NameBytes(Place[] places) => 2 * places.Max(static place => place.Object.Length);
 
     /// <summary>
     /// The hold of an object. A brief hold carries only the object's state after the transaction, and is used if the

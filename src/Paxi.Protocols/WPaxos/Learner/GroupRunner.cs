@@ -1,0 +1,82 @@
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Learner;
+
+/// <summary>
+/// Executes a group of transactions as a dry run, and reports their changes and results. It stops at the first one that
+/// does not fit, so that a large transaction fails no other one. See "Groups" in WPaxosMessages.cs.
+/// </summary>
+internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, SlotExecutor executor)
+{
+    /// <summary>The limit for the changes and results of several transactions. A single one may exceed it.</summary>
+    private const int MaxGroupBytes = 1 << 20;
+
+    /// <summary>No transaction follows this many copied bytes, because the learner is blocked meanwhile.</summary>
+    private const int MaxCopiedBytes = 16 << 20;
+
+    /// <summary>All objects must be at the slots of the query. They are unchanged afterwards.</summary>
+    public GroupTried Try(GroupQuery query)
+    {
+        ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
+        var tried = new GroupTried(query.Id.Number, objects.Length);
+        var saved = new SavedStates(states, executor);
+        var bytes = 0L;
+        foreach (var (keys, command) in query.Transactions.TakeWhile(_ => saved.CopiedBytes <= MaxCopiedBytes))
+        {
+            if (!saved.TrySave(keys, query.MaxBytes))
+            {
+                tried.Refusal = tried.Count == 0 ? StateReader.ExplainLargeValues(query.MaxBytes) : null;
+                break;
+            }
+
+            var results = new ResultBlocks(command.Count);
+            var changes = states.TryForChanges(keys, command, results);
+            var blocks = results.ToBlocks();
+            bytes += changes.Sum(static change => (long)change.Length) + blocks.Sum(static one => one.Results.Length);
+            if (tried.Count > 0 && bytes > MaxGroupBytes)
+            {
+                break;
+            }
+
+            context.Observer.Tried(context.Self, query.Id.Attempt, tried.Count++, command);
+            tried.Results.AddRange(blocks);
+            foreach (var (key, change) in keys.Zip(changes).Where(static pair => !pair.Second.IsEmpty))
+            {
+                tried.Changes[Array.BinarySearch(objects, key)].Add(change);
+            }
+        }
+
+        saved.Restore();
+        return tried;
+    }
+
+    /// <summary>The states from before the dry run, of only those objects that it has reached.</summary>
+    private sealed class SavedStates(ObjectStates states, SlotExecutor executor)
+    {
+        private readonly OrderedDictionary<ObjectKey, ReadOnlyMemory<byte>> _before = [];
+
+        public long CopiedBytes { get; private set; }
+
+        /// <summary>Returns false as soon as the current values of the objects exceed the limit.</summary>
+        public bool TrySave(ObjectKey[] objects, long maxValueBytes)
+        {
+            foreach (var key in objects)
+            {
+                var state = executor.StateOf(key);
+                _before.TryAdd(key, state);
+                CopiedBytes += state.Length;
+                maxValueBytes -= states.ToTransactionInput(state, keepsSessions: false).Length;
+                if (maxValueBytes < 0)
+                {
+                    return false;
+                }
+            }
+
+            return true;
+        }
+
+        public void Restore() => executor.Replace([.. _before.Keys], [.. _before.Values]);
+    }
+}

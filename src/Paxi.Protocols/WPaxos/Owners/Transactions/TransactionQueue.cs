@@ -1,0 +1,149 @@
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+
+/// <summary>
+/// The transactions that wait for the objects of running groups, in the order of their arrival. They reserve nothing
+/// while they wait. Those that share objects leave as one group, when all their objects are free.
+/// </summary>
+/// <remarks>
+/// The first waiting transaction is never overtaken by a new group, so each one begins after finitely many groups. A
+/// later one passes a waiting one only by joining a group that takes the common objects anyway.
+/// </remarks>
+internal sealed class TransactionQueue
+{
+    /// <summary>A single transaction may exceed the limits of a group.</summary>
+    private const int MaxTransactions = 256;
+    private const int MaxObjects = 512;
+    private const int MaxNameBytes = 256 << 10;
+
+    private readonly Dictionary<ObjectKey, ClientTransaction> _users = [];
+
+    /// <summary>How many waiting transactions need each object.</summary>
+    private readonly Dictionary<ObjectKey, int> _wanted = [];
+    private List<TransactionRequest> _waiting = [];
+
+    public int Count => _waiting.Count;
+
+    /// <summary>Whether <see cref="TakeGroups"/> may find a group.</summary>
+    public bool HasChanged { get; private set; }
+
+    public ClientTransaction? UserOf(ObjectKey key) => _users.GetValueOrDefault(key);
+
+    public bool IsWanted(ObjectKey key) => _wanted.ContainsKey(key);
+
+    /// <summary>Returns false if the transaction need not wait.</summary>
+    public bool TryAdd(TransactionRequest request)
+    {
+        if (!Array.Exists(request.Objects, key => _users.ContainsKey(key) || IsWanted(key)))
+        {
+            return false;
+        }
+
+        _waiting.Add(request);
+        Want(request, 1);
+        return true;
+    }
+
+    /// <summary>Takes back the transactions of a group that was not executed. They keep their places.</summary>
+    public void Return(TransactionRequest[] requests)
+    {
+        _waiting = requests is [] ? _waiting : [.. requests.Concat(_waiting).OrderBy(static one => one.Since)];
+        Array.ForEach(requests, request => Want(request, 1));
+        HasChanged |= requests.Length > 0;
+    }
+
+    public List<TransactionRequest> RemoveBefore(TimeSpan arrival)
+    {
+        var removed = _waiting.FindAll(request => request.Since < arrival);
+        HasChanged |= _waiting.RemoveAll(request => request.Since < arrival) > 0;
+        removed.ForEach(request => Want(request, -1));
+        return removed;
+    }
+
+    public void Occupy(ClientTransaction group) => Array.ForEach(group.Objects, key => _users.Add(key, group));
+
+    public void Free(ObjectKey key, Transaction user)
+    {
+        if (UserOf(key) == user)
+        {
+            _users.Remove(key);
+            HasChanged |= IsWanted(key);
+        }
+    }
+
+    /// <summary>Removes the groups that can begin. They have no objects in common.</summary>
+    public List<TransactionRequest[]> TakeGroups()
+    {
+        var groups = new List<Group>();
+        var groupOf = new Dictionary<ObjectKey, Group>();
+        var awaited = new HashSet<ObjectKey>();
+        var left = new List<TransactionRequest>();
+        foreach (var request in _waiting)
+        {
+            var added = Array.FindAll(request.Objects, key => !groupOf.ContainsKey(key));
+            var joined = request.Objects.Select(groupOf.GetValueOrDefault).OfType<Group>().Distinct().ToList();
+            if (Array.Exists(added, key => _users.ContainsKey(key) || awaited.Contains(key)) || !Fits(joined, added))
+            {
+                awaited.UnionWith(request.Objects);
+                left.Add(request);
+                continue;
+            }
+
+            if (joined.Count == 0)
+            {
+                joined.Add(new Group());
+                groups.Add(joined[0]);
+            }
+
+            foreach (var other in joined.Skip(1))
+            {
+                joined[0].Add(other.Requests, other.Objects, groupOf);
+                groups.Remove(other);
+            }
+
+            joined[0].Add([request], added, groupOf);
+            Want(request, -1);
+        }
+
+        (_waiting, HasChanged) = (left, false);
+        return groups.ConvertAll(static group => group.Requests.ToArray());
+    }
+
+    private static bool Fits(List<Group> joined, ObjectKey[] added) => joined.Count == 0
+        || (joined.Sum(static group => group.Requests.Count) < MaxTransactions
+            && joined.Sum(static group => group.Objects.Count) + added.Length <= MaxObjects
+            && joined.Sum(static group => group.NameBytes) + added.Sum(static key => key.Length) <= MaxNameBytes);
+
+    private void Want(TransactionRequest request, int change)
+    {
+        foreach (var key in request.Objects)
+        {
+            if ((_wanted[key] = _wanted.GetValueOrDefault(key) + change) == 0)
+            {
+                _wanted.Remove(key);
+            }
+        }
+    }
+
+    private sealed class Group
+    {
+        public List<TransactionRequest> Requests { get; } = [];
+
+        public List<ObjectKey> Objects { get; } = [];
+
+        public int NameBytes { get; private set; }
+
+        public void Add(
+            List<TransactionRequest> requests, IEnumerable<ObjectKey> objects, Dictionary<ObjectKey, Group> index)
+        {
+            Requests.AddRange(requests);
+            foreach (var key in objects)
+            {
+                Objects.Add(key);
+                NameBytes += key.Length;
+                index[key] = this;
+            }
+        }
+    }
+}
