@@ -166,7 +166,8 @@ internal sealed class LossPlanner(
 
         if (2 * survivors.Length <= Base.Voters.Length)
         {
-            return $"the voters outside zone {zone} are no majority; restore a backup into a new cluster";
+            return $"the voters outside zone {zone} are no majority; if the cluster still serves, stop its clients "
+                + "and take a new backup, and then restore a backup into a new cluster";
         }
 
         // The final epoch bans the zone's journals, which only an epoch with a cluster ID records.
