@@ -98,7 +98,9 @@ public sealed class JournalReplayTests
         using var cluster = new PlainCluster("wpaxos", 3, 3);
         var survivor = ReplicaId.Parse("2.1");
         cluster.Do(cluster.Replicas[0], Set("k", "of zone 1"));
-        cluster.Pass();
+
+        // The decision has arrived by then, but the executed log is written later.
+        cluster.Pass(0.3);
         Array.ForEach(["1.1", "1.2", "1.3"], id => cluster[ReplicaId.Parse(id)].Crash());
         Assert.Empty(Keys(cluster.Replay(survivor)));
 

@@ -94,9 +94,9 @@ internal sealed class PlainCluster : IDisposable
         _protocol, _nodes[id].Store, AgreedSettings.Of(_protocol, _settings).Identity(id, _protocol.Name));
 
     /// <summary>Lets the replicas settle.</summary>
-    public void Pass()
+    public void Pass(double seconds = 2)
     {
-        _world.Advance(TimeSpan.FromSeconds(2));
+        _world.Advance(TimeSpan.FromSeconds(seconds));
         _world.ThrowIfFailed();
     }
 

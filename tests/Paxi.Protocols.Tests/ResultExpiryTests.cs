@@ -58,11 +58,11 @@ public sealed class ResultExpiryTests
         WriteAndDelete(cluster);
         Pass(cluster, 0.4);
         Assert.Contains(cluster.Nodes, HasSecret);
-        Pass(cluster, 4);
+        Pass(cluster, 13);
         Assert.DoesNotContain(cluster.Nodes, HasSecret);
 
         static bool HasSecret(TestKit.World.SimulatedNode node) =>
-            node.Store.Read(WPaxosJournal.VoteTable).Concat(node.Store.Read(WPaxosJournal.StateTable))
+            Enumerable.Range(1, byte.MaxValue).SelectMany(table => node.Store.Read((byte)table))
                 .Any(static row => row.Value.AsSpan().IndexOf(s_secret) >= 0);
     }
 

@@ -152,7 +152,7 @@ internal sealed class AdminRequests(
                 actor.Sender.Tell(new JournalCompacted(null));
                 break;
             case JournalCompactor.SaveState when phase.RunningRoles is { } roles:
-                var checkpoint = new CheckpointRequest();
+                var checkpoint = new CheckpointRequest { Compacts = true };
                 ForwardOrAnswer(roles, checkpoint, start.Protocol.CheckpointRole ?? roles.LogLearner, checkpoint);
                 break;
             case JournalCompactor.Sync when phase is WithJournal { Journal: var journal }:

@@ -125,4 +125,8 @@ public sealed class JournalReplay
 /// Asks a replica to write the state that it has only in memory to its journal. The replica sends this message back
 /// when that is durable, or at once if it has no such state. No answer comes if its roles stop meanwhile.
 /// </summary>
-public sealed record CheckpointRequest : Akka.Actor.INoSerializationVerificationNeeded;
+public sealed record CheckpointRequest : Akka.Actor.INoSerializationVerificationNeeded
+{
+    /// <summary>Whether a compaction follows, so that the role should also delete every record that it can.</summary>
+    public bool Compacts { get; init; }
+}

@@ -45,8 +45,7 @@ internal sealed class LossJournal
 
     private LossJournal(ReplicaContext context, ZoneLoss loss)
     {
-        var limits = WPaxosOptions.Create(context.Settings).Sessions;
-        _states = context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, limits);
+        _states = VoteReplay.CreateStates(context);
         (_store, _loss, _replay) = (context.Store, loss, new VoteReplay(_states));
     }
 
@@ -61,9 +60,14 @@ internal sealed class LossJournal
             }
 
             // Every surviving voter has synced. Any other replica may have slots that they lack, so it starts empty.
-            return WPaxosJournal.ReadSynced(store) == loss.JointEpoch
-                ? new LossJournal(context(), loss).RewriteFrom(next)
-                : [.. WPaxosJournal.EraseAll(store), Progress(loss, next: null)];
+            if (WPaxosJournal.ReadSynced(store) != loss.JointEpoch)
+            {
+                return [.. WPaxosJournal.EraseAll(store), Progress(loss, next: null)];
+            }
+
+            return ExecutedLogFold.Prepare(store, context) is [_, ..] folded
+                ? folded
+                : new LossJournal(context(), loss).RewriteFrom(next);
         }
         catch (WireFormatException damage)
         {

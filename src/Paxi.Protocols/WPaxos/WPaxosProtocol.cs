@@ -116,10 +116,14 @@ public sealed class WPaxosProtocol : IProtocol
         }
     }
 
-    /// <summary>A zone's loss is applied first. It needs every survivor, so only later sweeps can be missed.</summary>
+    /// <summary>
+    /// A zone's loss is applied before the sweeps. It needs every survivor, so only later sweeps can be missed.
+    /// </summary>
     IReadOnlyList<JournalWrite> IProtocol.PrepareJournal(
         IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
-        LossJournal.Prepare(store, epoch, context) is [_, ..] writes ? writes : SweepJournal.Prepare(store, epoch);
+        JournalLogs.FoldVotes(store) is [_, ..] votes ? votes
+        : LossJournal.Prepare(store, epoch, context) is [_, ..] restored ? restored
+        : SweepJournal.Prepare(store, epoch);
 
     public void Replay(JournalReplay replay) => WPaxosReplay.Run(replay);
 

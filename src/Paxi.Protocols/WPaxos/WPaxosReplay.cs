@@ -5,7 +5,7 @@ using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Restores the checkpoint of each object, and executes the votes after it up to the first gap.</summary>
+/// <summary>Restores the durable state of each object, and executes the votes after it up to the first gap.</summary>
 internal static class WPaxosReplay
 {
     public static void Run(JournalReplay replay)
@@ -15,6 +15,11 @@ internal static class WPaxosReplay
         foreach (var (place, checkpoint) in WPaxosJournal.ReadStates(replay.Journal))
         {
             votes.Restore(place, checkpoint);
+        }
+
+        foreach (var executed in JournalLogs.ReadExecuted(replay.Journal).SelectMany(static record => record.Items))
+        {
+            votes.ExecuteLogged(executed);
         }
 
         foreach (var (place, proposal) in WPaxosJournal.ReadVotes(replay.Journal))

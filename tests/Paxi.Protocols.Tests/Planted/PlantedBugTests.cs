@@ -86,7 +86,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         Assert.DoesNotContain(PlantedBugs.All, bug => bug.Name.Contains('|') || bug.Name.Contains('_') || bug.Checks.IsEmpty);
         Assert.DoesNotContain(
             PlantedBugs.All,
-            bug => bug is { Plants.Count: 0, Quorums: null, PreparesFor: null, Options.LockBug: null });
+            bug => bug is { Plants.Count: 0, Quorums: null, PreparesFor: null, Journal: null, Options.LockBug: null });
     }
 
     private static (ulong First, ulong Last) WindowOf(PlantedBug bug, ulong seed) =>

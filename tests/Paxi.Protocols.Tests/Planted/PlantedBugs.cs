@@ -15,6 +15,7 @@ internal static class PlantedBugs
         .. ScanBugs.All,
         .. OwnerLeaseBugs.All,
         .. SweepBugs.All,
+        .. JournalLogBugs.All,
         .. RetirementBugs.All,
         .. WatchBugs.All,
         .. LockBugs.All,

@@ -207,10 +207,10 @@ public sealed class AcceptLossTests
         zones.Advance(0.2);
 
         // One survivor crashes once after each of its batches was submitted.
-        var seen = new HashSet<string>();
+        var seen = new HashSet<(byte Table, string Value)>();
         zones.Prepares = (id, writes) =>
         {
-            if (id == s_second && seen.Add(Convert.ToHexString(writes[^1].Value.Span)))
+            if (id == s_second && seen.Add((writes[^1].Table, Convert.ToHexString(writes[^1].Value.Span))))
             {
                 zones.Cluster.World.ScheduleOnce(TimeSpan.FromTicks(1), zones.Cluster.Node(id).Restart);
             }
@@ -220,8 +220,8 @@ public sealed class AcceptLossTests
         zones.LoseAndRemove();
         zones.AssertSound();
 
-        Assert.Equal(between > 0 ? 2 : 1, seen.Count);
-        Assert.Contains("010200", seen);
+        Assert.Equal(between > 0 ? 2 : 1, seen.Count(static batch => batch.Table == LossJournal.Table));
+        Assert.Contains((LossJournal.Table, "010200"), seen);
         Assert.Equal((primary, held), (zones.Read(1, "east/a")!.Text, zones.Read(2, "east/z")!.Text));
         zones.Do(1, Both("later"));
 
@@ -308,7 +308,7 @@ public sealed class AcceptLossTests
         zones.LoseAndRemove();
         zones.Until(() => !cluster.Epochs.Newest.IsJoint);
         zones.SetCut(false);
-        var (image, votes) = (node.Disk.TakeImage(), node.Disk.Count(WPaxosJournal.VoteTable));
+        var image = node.Disk.TakeImage();
         cluster.Joining.UnionWith(joins ? [s_lost] : []);
         if (isReplacedFirst)
         {
@@ -335,7 +335,8 @@ public sealed class AcceptLossTests
 
         Assert.Equal(ReplicaState.Stopped, cluster.StatusOf(s_lost)!.State);
         Assert.Contains("removed with --accept-loss", cluster.StatusOf(s_lost)!.Reason, StringComparison.Ordinal);
-        Assert.Equal(votes, node.Disk.Count(WPaxosJournal.VoteTable));
+        Assert.Contains(
+            WPaxosJournal.ReadVotes(node.Store), static vote => vote.Proposal.Batch.Payload.Span.IndexOf("lost"u8) >= 0);
         Assert.Equal(epoch, cluster.Epochs.Newest);
         Assert.Equal("old", zones.Read(1, "east/k")!.Text);
     }

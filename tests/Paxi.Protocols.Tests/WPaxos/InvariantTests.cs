@@ -70,6 +70,6 @@ public sealed class InvariantTests
     private void Vote(Ballot ballot, long slot)
     {
         var place = new Place(s_key, ballot, slot);
-        _table.Put(ref _table.Row(s_key), place, new Proposal(place, Batch.NoOp));
+        _table.Put(ref _table.Row(s_key), new Proposal(place, Batch.NoOp), isLogged: false);
     }
 }

@@ -52,7 +52,7 @@ public sealed class SweepCounterexampleTests : SweepScenario
             Do("3.1", new Set("far/k", Value()));
             Until(() => Sweeps == 1);
             Return("3.1");
-            return Records("3.1", WPaxosJournal.StateTable) == 1 && Do("1.1", new Get("far/k")).Value is not null;
+            return DurableKeys("3.1") == 1 && Do("1.1", new Get("far/k")).Value is not null;
         });
 
     [Fact]

@@ -9,6 +9,7 @@ using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -145,4 +146,8 @@ public abstract class SweepScenario : IDisposable
         long.Parse(StatusOf(at).Find(role, name)!, CultureInfo.InvariantCulture);
 
     protected int Records(string at, byte table) => Cluster.Node(at).Store.Read(table).Count();
+
+    /// <summary>The number of keys that a restart would load, from checkpoints or from the executed log.</summary>
+    protected int DurableKeys(string at) =>
+        WPaxosJournal.ReadDurableSlots(Cluster.Node(at).Store).DistinctBy(static place => place.Object).Count();
 }

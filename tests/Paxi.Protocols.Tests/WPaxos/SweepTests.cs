@@ -48,7 +48,8 @@ public sealed class SweepTests : SweepScenario
         Assert.All(Cluster.Replicas, id =>
         {
             Assert.Equal(1, Figure($"{id}", WPaxosRoles.Acceptor, "objects"));
-            Assert.Equal([1, 0, 1, 0], new byte[] { 1, 2, 3, 5 }.Select(table => Records($"{id}", table)));
+            Assert.Equal([1, 0, 0, 0], new byte[] { 1, 2, 5, 10 }.Select(table => Records($"{id}", table)));
+            Assert.Equal(1, DurableKeys($"{id}"));
         });
         Assert.Equal(7000, Cluster.Epochs.Newest.Generation.FenceFloor);
         Assert.True(Do("3.1", new Actors.Store.Put("gone", Value())).Store!.Revision > revision);

@@ -18,7 +18,7 @@ namespace Paxi.Protocols.WPaxos;
 /// Prepare                ObjectVoter       promises the ballot, and reports the object's votes (phase 1b)
 /// Accepts                ObjectVoter       stores a vote, unless a higher ballot is promised (phase 2b)
 /// DecidedUpTo, Decided   DecisionTracker   passes the decided proposals to the learner
-/// Checkpointed           AcceptorStorage   deletes the votes that the object's checkpoint covers
+/// Checkpointed           AcceptorStorage   deletes the votes that the object's durable state covers
 /// </code>
 /// </summary>
 internal sealed class AcceptorActor : RoleActor
@@ -56,7 +56,8 @@ internal sealed class AcceptorActor : RoleActor
         _leases = options.HasLeasesIn(context.Epoch) ? new GrantedLeases(context, options.LeaseDuration, Now) : null;
         _leases = RetainedTables.QuorumsRemain(context) ? retained?.Leases ?? _leases : _leases;
         _sweep = new AcceptorSweep(context, _table, _leases);
-        _storage = new AcceptorStorage(context, _table, _undecided, _leases, Self);
+        var votes = new VoteLog(context, options, _table, this);
+        _storage = new AcceptorStorage(context, _table, votes, _undecided, _leases, Self);
         _limit = new VoteLimit(context, options, _table, clock, log);
         _voter = new ObjectVoter(
             context, _table, _storage, _limit, _sweep.Frozen, () => _leases?.HoldersAt(Now) ?? default, log);
@@ -68,7 +69,15 @@ internal sealed class AcceptorActor : RoleActor
 
     protected override void PreStart() => _storage.Load();
 
-    protected override void PostStop() => RetainedTables.Keep(_context, new RetainedAcceptor(_table, _leases, _rounds));
+    protected override void PostStop()
+    {
+        if (_context.EndsEpoch)
+        {
+            _storage.CutLog();
+        }
+
+        RetainedTables.Keep(_context, new RetainedAcceptor(_table, _leases, _rounds));
+    }
 
     protected override void OnReceive(object message)
     {
@@ -175,7 +184,12 @@ internal sealed class AcceptorActor : RoleActor
                 _sweep.OnQuery(query);
                 break;
             case Freeze freeze:
+                // The sweep erases only the votes that this acceptor has now. See rule 5 in JournalLogs.cs.
+                _storage.CutLog();
                 _sweep.OnFreeze(freeze);
+                break;
+            case CutVoteLog:
+                _storage.CutLog();
                 break;
             case Announced:
                 break;

@@ -14,7 +14,8 @@ namespace Paxi.Protocols.WPaxos.Acceptor;
 /// </summary>
 /// <param name="self">The acceptor, which receives the journal's answers.</param>
 internal sealed class AcceptorStorage(
-    ReplicaContext context, AcceptorTable table, UndecidedVotes undecided, GrantedLeases? leases, IActorRef self)
+    ReplicaContext context, AcceptorTable table, VoteLog log, UndecidedVotes undecided, GrantedLeases? leases,
+    IActorRef self)
 {
     private static readonly object s_noToken = new();
 
@@ -32,10 +33,7 @@ internal sealed class AcceptorStorage(
         }
 
         Persist(retained.VoteDeletions);
-        foreach (var key in table.Voted)
-        {
-            undecided.Track(ref table.Row(key), key);
-        }
+        undecided.TrackAll();
     }
 
     /// <summary>Makes the promise in memory, and returns the write that the caller must persist.</summary>
@@ -46,12 +44,21 @@ internal sealed class AcceptorStorage(
         return WPaxosJournal.Promised(key, ballot);
     }
 
-    /// <summary>Casts the vote in memory, and returns the write that the caller must persist.</summary>
-    public JournalWrite Vote(ref AcceptorRow row, Proposal proposal)
+    /// <summary>Casts the vote in memory. The caller must then persist the writes, even if there are none.</summary>
+    public void Vote(ref AcceptorRow row, Proposal proposal, List<JournalWrite> writes)
     {
-        table.Put(ref row, proposal.Place, proposal);
-        undecided.Track(ref row, proposal.Place.Object);
-        return WPaxosJournal.Vote(proposal);
+        // A vote goes where the one that it replaces is, so that an older vote never overwrites a newer one.
+        var isLogged = row.TryGetVote(proposal.Place.Slot, out var old) ? old.IsLogged : log.Takes(proposal);
+        table.Put(ref row, proposal, isLogged);
+        undecided.OnVote();
+        if (isLogged)
+        {
+            log.Add(proposal);
+        }
+        else
+        {
+            writes.Add(WPaxosJournal.Vote(proposal));
+        }
     }
 
     /// <summary>
@@ -75,10 +82,27 @@ internal sealed class AcceptorStorage(
     }
 
     /// <param name="token">The journal returns it when these writes and all earlier ones are durable.</param>
-    public void Persist(IReadOnlyList<JournalWrite> writes, object? token = null)
+    public void Persist(List<JournalWrite> writes, object? token = null)
     {
+        if (log.TakeRecord() is { } record)
+        {
+            writes.Add(record);
+        }
+
         PendingWrites++;
         context.Journal.Tell(new Persist(writes, token ?? s_noToken), self);
+        if (log.IsFull)
+        {
+            CutLog();
+        }
+    }
+
+    public void CutLog()
+    {
+        if (log.Cut() is [_, ..] writes)
+        {
+            Persist(writes);
+        }
     }
 
     public void OnPersisted() => PendingWrites--;
@@ -100,7 +124,7 @@ internal sealed class AcceptorStorage(
 
     private void ReadJournal()
     {
-        foreach (var (place, _) in WPaxosJournal.ReadStates(context.Store))
+        foreach (var place in WPaxosJournal.ReadDurableSlots(context.Store))
         {
             table.Restore(place);
         }
@@ -114,7 +138,7 @@ internal sealed class AcceptorStorage(
             }
         }
 
-        // Votes that a checkpoint covers remain after a crash between the checkpoint and their deletion.
+        // Votes that a durable state covers remain after a crash before their deletion.
         var leftOver = new List<JournalWrite>();
         foreach (var (place, proposal) in WPaxosJournal.ReadVotes(context.Store))
         {
@@ -130,10 +154,10 @@ internal sealed class AcceptorStorage(
                 row.Promise(place.Ballot);
             }
 
-            table.Put(ref row, place, proposal);
-            undecided.Track(ref row, place.Object);
+            table.Put(ref row, proposal, isLogged: false);
         }
 
+        undecided.TrackAll();
         if (leftOver.Count > 0)
         {
             Persist(leftOver);

@@ -60,13 +60,17 @@ internal sealed class AcceptorTable
 
     public AcceptorRow RowAt(int index) => _rows[index];
 
-    /// <summary>Creates the row of an object whose checkpoint is at this place.</summary>
-    public void Restore(Place checkpoint)
+    /// <summary>Records that an object without votes in memory has a durable state with this slot.</summary>
+    public void Restore(Place durable)
     {
-        ref var row = ref Row(checkpoint.Object);
-        row.See(checkpoint.Ballot);
-        Decide(ref row, checkpoint);
-        row.Truncated = checkpoint.Slot;
+        ref var row = ref Row(durable.Object);
+        if (durable.Ballot > row.Ballot)
+        {
+            row.See(durable.Ballot);
+        }
+
+        Decide(ref row, durable);
+        row.Truncated = row.Decided;
     }
 
     /// <summary>Truncates the log at its checkpoint, and forgets that any later slot is decided.</summary>
@@ -155,8 +159,9 @@ internal sealed class AcceptorTable
     }
 
     /// <summary>Stores the vote in memory, replacing any other in its slot.</summary>
-    public void Put(ref AcceptorRow row, Place place, Proposal proposal)
+    public void Put(ref AcceptorRow row, Proposal proposal, bool isLogged)
     {
+        var place = proposal.Place;
         if (place.Slot <= row.Truncated || place.Ballot > row.Ballot)
         {
             throw new InvariantException("a vote is above the checkpoint, and its ballot is promised first",
@@ -170,7 +175,7 @@ internal sealed class AcceptorTable
             _voted.Add(row.Votes);
         }
 
-        var old = row.Votes.Put(new Vote(place.Slot, place.Ballot, proposal));
+        var old = row.Votes.Put(new Vote(place.Slot, place.Ballot, proposal, isLogged));
         if (old is { } replaced && replaced.Ballot > place.Ballot)
         {
             throw new InvariantException("a vote is replaced only by one of at least its ballot",
@@ -183,6 +188,25 @@ internal sealed class AcceptorTable
         {
             (DecidedVotes, DecidedBytes) = (DecidedVotes + more, DecidedBytes + bytes);
         }
+    }
+
+    /// <summary>Returns the votes that are only in the vote log, and records that they are in the table.</summary>
+    public List<Proposal> TakeLogged()
+    {
+        var logged = new List<Proposal>();
+        foreach (var votes in _voted)
+        {
+            for (var index = 0; index < votes.Count; index++)
+            {
+                if (votes[index] is { IsLogged: true } vote)
+                {
+                    logged.Add(vote.Proposal);
+                    votes.Put(vote with { IsLogged = false });
+                }
+            }
+        }
+
+        return logged;
     }
 
     /// <summary>Records that every slot of the object up to this place is decided.</summary>
@@ -216,17 +240,19 @@ internal sealed class AcceptorTable
         Decide(ref row, new Place(key, default, slot));
         if (row.Votes is { } votes)
         {
-            var count = votes.CountUpTo(slot);
-            if (count > MaxSingleDeletes)
+            var (count, before) = (votes.CountUpTo(slot), writes.Count);
+            for (var index = 0; index < count && writes.Count - before <= MaxSingleDeletes; index++)
             {
-                writes.Add(WPaxosJournal.DeleteVotes(key, slot));
-            }
-            else
-            {
-                for (var index = 0; index < count; index++)
+                if (!votes[index].IsLogged)
                 {
                     writes.Add(WPaxosJournal.DeleteVote(key, votes[index].Slot));
                 }
+            }
+
+            if (writes.Count - before > MaxSingleDeletes)
+            {
+                writes.RemoveRange(before, writes.Count - before);
+                writes.Add(WPaxosJournal.DeleteVotes(key, slot));
             }
 
             Drop(votes, count);
@@ -294,9 +320,9 @@ internal struct AcceptorRow
     }
 
     /// <summary>
-    /// The last slot that the object's checkpoint covers. The votes up to it are deleted. Each later slot keeps its
-    /// vote with the highest ballot, even if it is decided. No replica stores decisions, so after a power failure the
-    /// votes may be their only record.
+    /// The last slot that the object's durable state covers. The votes up to it are deleted. Each later slot keeps its
+    /// vote with the highest ballot, even if it is decided, because after a power failure the votes may be the only
+    /// record of that decision.
     /// </summary>
     public long Truncated;
 
@@ -352,7 +378,8 @@ internal struct AcceptorRow
 }
 
 /// <summary>A vote in an object's log.</summary>
-internal readonly record struct Vote(long Slot, Ballot Ballot, Proposal Proposal);
+/// <param name="IsLogged">Whether it is in the vote log, and has no record of its own.</param>
+internal readonly record struct Vote(long Slot, Ballot Ballot, Proposal Proposal, bool IsLogged = false);
 
 /// <summary>
 /// The votes in one object's log, sorted by slot. Almost always, new ones are appended and the first ones are removed.

@@ -75,7 +75,7 @@ internal sealed class ObjectVoter(
 
     public void OnAccepts(Accepts accepts)
     {
-        var writes = new List<JournalWrite>(accepts.Proposals.Count);
+        var writes = new List<JournalWrite>();
         List<Refused>? refused = null;
         var mayAnswer = true;
         for (var index = 0; index < accepts.Proposals.Count; index++)
@@ -146,7 +146,7 @@ internal sealed class ObjectVoter(
         // never be decided. No vote is stored for it, because every promise reports the checkpoint instead.
         if (place.Slot > row.Truncated)
         {
-            writes.Add(storage.Vote(ref row, table.InternKey(proposal)));
+            storage.Vote(ref row, table.InternKey(proposal), writes);
         }
 
         return true;

@@ -22,21 +22,33 @@ internal sealed class UndecidedVotes(
     /// <summary>Has one entry for each object whose votes are <see cref="ObjectVotes.IsTracked"/>.</summary>
     private readonly Queue<TrackedObject> _tracked = new();
     private readonly Random _random = context.Random(WPaxosRoles.Acceptor);
+    private bool _isTimerActive;
 
     public int Count => _tracked.Count;
 
     private TimeSpan Now => clock.MonotonicClock;
 
-    /// <summary>Call this after storing a vote in the row.</summary>
-    public void Track(ref AcceptorRow row, ObjectKey key)
+    /// <summary>Call this after storing a vote. Most are decided before the next check, and are never tracked.</summary>
+    public void OnVote()
     {
-        if (row.Votes is { IsTracked: false } votes)
+        if (!_isTimerActive)
         {
-            votes.IsTracked = true;
-            _tracked.Enqueue(new TrackedObject(key, row.Decided, row.Ballot, Now, NextDeadline()));
-            if (!role.Timers.IsTimerActive(CheckDue.Instance))
+            _isTimerActive = true;
+            role.Timers.StartPeriodicTimer(CheckDue.Instance, CheckDue.Instance, options.ElectionTimeout);
+        }
+    }
+
+    /// <summary>Gives each object with an undecided vote a deadline, unless it has one.</summary>
+    public void TrackAll()
+    {
+        foreach (var key in table.Votes > table.DecidedVotes ? table.Voted : [])
+        {
+            ref var row = ref table.Row(key);
+            if (row.Last > row.Decided && row.Votes is { IsTracked: false } votes)
             {
-                role.Timers.StartPeriodicTimer(CheckDue.Instance, CheckDue.Instance, options.ElectionTimeout);
+                votes.IsTracked = true;
+                _tracked.Enqueue(new TrackedObject(key, row.Decided, row.Ballot, Now, NextDeadline()));
+                OnVote();
             }
         }
     }
@@ -87,8 +99,10 @@ internal sealed class UndecidedVotes(
             context.Role(WPaxosRoles.Owners).Tell(new Unsettled(overlooked) { AreOverlooked = true }, sender);
         }
 
+        TrackAll();
         if (_tracked.Count == 0)
         {
+            _isTimerActive = false;
             role.Timers.Cancel(CheckDue.Instance);
         }
     }

@@ -53,7 +53,7 @@ internal sealed class VoteAdopter(AcceptorTable table, AcceptorStorage storage)
         ref var row = ref table.Row(place.Object);
         if (place.Slot > row.Truncated && !(row.TryGetVote(place.Slot, out var vote) && vote.Ballot >= place.Ballot))
         {
-            writes.Add(storage.Vote(ref row, proposal));
+            storage.Vote(ref row, proposal, writes);
         }
     }
 }

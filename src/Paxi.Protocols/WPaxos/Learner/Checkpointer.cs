@@ -2,14 +2,16 @@ using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Compatibility;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
-/// Writes checkpoints, which are the states of the objects that have changed (are dirty), in slices of a bounded size.
-/// It tells the acceptor and the sync role when they are durable. A checkpoint begins:
+/// Makes the executed slots durable in slices of a bounded size, and then tells the acceptor and the sync role. Most
+/// slots go to the <see cref="ExecutedLog"/>. An object with any other change is dirty, until a checkpoint writes its
+/// state. A checkpoint of the dirty objects begins:
 /// <list type="bullet">
 /// <item>after the configured number of slots or bytes;</item>
 /// <item>after a delay, when many objects are dirty or results have expired;</item>
@@ -22,7 +24,8 @@ namespace Paxi.Protocols.WPaxos.Learner;
 /// </summary>
 /// <param name="self">The learner, which passes the journal's answers to <see cref="OnPersisted"/>.</param>
 internal sealed class Checkpointer(
-    ReplicaContext context, WPaxosOptions options, LearnerTable table, ObjectStates states, Ties ties, IActorRef self)
+    ReplicaContext context, WPaxosOptions options, LearnerTable table, ObjectStates states, Ties ties, ExecutedLog log,
+    IActorRef self)
 {
     /// <summary>Only one slice of this many objects is written at a time, so that votes are not starved.</summary>
     private const int MaxPerSlice = 512;
@@ -53,10 +56,14 @@ internal sealed class Checkpointer(
     /// <summary>
     /// The actors that wait for the running checkpoint. If there are too many, the oldest is dropped.
     /// </summary>
-    private readonly Queue<IActorRef> _requesters = new();
+    private readonly Queue<(IActorRef Actor, CheckpointRequest Request)> _requesters = new();
 
     /// <summary>The slots that the sync role waits for, by token. Each old voter has at most one entry.</summary>
     private readonly SortedDictionary<long, Dictionary<ObjectKey, long>> _awaitedSlots = [];
+    private readonly Func<long> _storeBytes = () => context.QuotaUsage.Used;
+
+    /// <summary>The requester that waits for a cut of the executed log. A replica has only one compactor.</summary>
+    private IActorRef? _compactor;
     private Slice? _writing;
     private int _leftToWrite;
     private long _slotsSince;
@@ -68,12 +75,26 @@ internal sealed class Checkpointer(
     /// <summary>When a checkpoint is due because many objects have changed, or results have expired.</summary>
     private TimeSpan? _rewriteAt;
 
+    /// <summary>Whether the disk has room to store new slots twice: in the log, and later in checkpoints.</summary>
+    private bool _hasRoomForLog = true;
+
     public int DirtyCount => _dirty.Count;
 
     /// <summary>Estimates the size of the dirty states from the commands that have changed them.</summary>
     public long DirtyBytes { get; private set; }
 
-    public void OnExecuted(Place place, long bytes, TimeSpan now)
+    private bool MayLog => _hasRoomForLog && JournalLayout.HasLogs(context.Epoch);
+
+    public void OnExecuted(Proposal proposal, TimeSpan now)
+    {
+        if (!MayLog || !log.TryAdd(proposal, context.Epoch.Number, now))
+        {
+            OnChanged(proposal.Place, proposal.Size, now);
+        }
+    }
+
+    /// <summary>Call this for a change that is not logged, such as a fetched state.</summary>
+    public void OnChanged(Place place, long bytes, TimeSpan now)
     {
         MarkDirty(place);
         _slotsSince++;
@@ -94,14 +115,21 @@ internal sealed class Checkpointer(
     /// </summary>
     public void OnResultsExpired(ObjectKey key, TimeSpan now)
     {
+        if (MayLog && !table.IsDirty(key))
+        {
+            log.MarkBehind(key, now);
+            return;
+        }
+
         MarkDirty(table.Find(key));
         _rewriteAt ??= now + options.ResultRetention;
     }
 
-    /// <summary>Begins the delayed checkpoint if its time has come.</summary>
+    /// <summary>Begins the delayed writes whose time has come.</summary>
     public void RewriteIfDue(TimeSpan now)
     {
         _isWanted |= _rewriteAt <= now;
+        log.OnTime(now);
         WriteIfDue();
     }
 
@@ -111,32 +139,31 @@ internal sealed class Checkpointer(
     /// </summary>
     public void OnWanted()
     {
-        var isRunning = _writing is not null;
+        var isRunning = _writing is { HasDirty: true };
         _isWanted = !isRunning;
+        log.RequestRecord();
         WriteIfDue();
     }
 
     /// <summary>Extends the running checkpoint, or begins one, so that it covers all that is executed now.</summary>
-    public void OnRequest(IActorRef requester)
+    public void OnRequest(CheckpointRequest request, IActorRef requester)
     {
         if (_requesters.Count == MaxRequesters)
         {
             _requesters.Dequeue();
         }
 
-        _requesters.Enqueue(requester);
+        _requesters.Enqueue((requester, request));
         _leftToWrite = _dirty.Count;
-        if (_writing is null)
-        {
-            WriteSlice();
-        }
+        log.RequestRecord();
+        WriteIfDue();
     }
 
     /// <summary>Tells the sync role when the durable states have reached these slots.</summary>
     public void AwaitDurable(Cover cover)
     {
         var open = _awaitedSlots[cover.Token] = [];
-        var writing = _writing?.Places.Select(static place => place.Object).ToHashSet() ?? [];
+        var writing = log.Unwritten.Concat(_writing?.Places ?? []).Select(static place => place.Object).ToHashSet();
         foreach (var place in cover.Places)
         {
             if (table.Executed(place.Object) < place.Slot || table.IsDirty(place.Object)
@@ -146,21 +173,56 @@ internal sealed class Checkpointer(
             }
         }
 
-        ReportDurable(new Slice([], Bytes: 0));
+        ReportDurable(new Slice([], Bytes: 0, HasDirty: false));
         WriteIfDue();
     }
 
     public void WriteIfDue()
     {
-        var isDue = IsDue();
-        if (_writing is null && isDue)
+        if (_writing is not null)
+        {
+            return;
+        }
+
+        AnswerRequesters();
+        if (_leftToWrite == 0 && IsDue())
         {
             (_slotsSince, _bytesSince, _leftToWrite, _isWanted, _rewriteAt) = (0, 0, _dirty.Count, false, null);
-            WriteSlice();
         }
-        else if (_writing is null && _leftToWrite > 0)
+
+        _hasRoomForLog = context.DiskBudget.Fits(DiskShare * (log.Bytes + MaxSliceBytes));
+        if (log.IsLong(_storeBytes) || !_hasRoomForLog)
+        {
+            log.RequestCut();
+        }
+
+        if (_leftToWrite > 0 || log.IsWriteDue || (_awaitedSlots.Count > 0 && log.Unwritten.Count > 0))
         {
             WriteSlice();
+        }
+    }
+
+    /// <summary>The request's own type serves as the reply. Call this only while no slice is being written.</summary>
+    private void AnswerRequesters()
+    {
+        while (_leftToWrite == 0 && !log.IsRecordOverdue && _requesters.TryDequeue(out var requester))
+        {
+            if (requester.Request.Compacts)
+            {
+                _compactor = requester.Actor;
+                log.RequestCut();
+            }
+            else
+            {
+                requester.Actor.Tell(new CheckpointRequest(), self);
+            }
+        }
+
+        if (_compactor is not null && !log.HasCutToDo)
+        {
+            context.Role(WPaxosRoles.Acceptor).Tell(CutVoteLog.Instance, self);
+            _compactor.Tell(new CheckpointRequest(), self);
+            _compactor = null;
         }
     }
 
@@ -185,8 +247,12 @@ internal sealed class Checkpointer(
     {
         if (ReferenceEquals(token, _writing) && _writing is { } slice)
         {
-            context.Role(WPaxosRoles.Acceptor).Tell(new Checkpointed(slice.Places), self);
-            WriteSlice();
+            _writing = null;
+            if (slice.Places.Count > 0)
+            {
+                context.Role(WPaxosRoles.Acceptor).Tell(new Checkpointed(slice.Places), self);
+            }
+
             ReportDurable(slice);
             WriteIfDue();
         }
@@ -205,7 +271,8 @@ internal sealed class Checkpointer(
             writes.Add(WPaxosJournal.DeleteVotes(place.Object, place.Slot));
         }
 
-        if (places.Count > 0)
+        log.WriteRecord(writes, places);
+        if (writes.Count > 0)
         {
             context.Journal.Tell(new Persist(writes, this), self);
         }
@@ -214,6 +281,13 @@ internal sealed class Checkpointer(
     /// <summary>Writes every changed state. The next acceptor deletes the votes that they cover.</summary>
     public void WriteAllAtEnd(IReadOnlySet<ObjectKey>? except = null)
     {
+        List<JournalWrite> record = [];
+        log.WriteRecord(record, places: []);
+        if (record.Count > 0)
+        {
+            context.Journal.Tell(new Persist(record, this), self);
+        }
+
         var wanted = _dirty.Where(key => except?.Contains(key) != true).ToList();
         _dirty.Clear();
         wanted.ForEach(_dirty.Enqueue);
@@ -228,38 +302,35 @@ internal sealed class Checkpointer(
     {
         if (table.Advance(place, isDirty: true))
         {
-            _dirty.Enqueue(place.Object);
+            _dirty.Enqueue(table.Intern(place.Object));
         }
     }
 
     private void WriteSlice()
     {
         // A slice is small beside the reserve, so it is enough that any room is left.
-        if (_leftToWrite > 0 && context.DiskBudget.FindShortage(0) is { } shortage)
+        if (context.DiskBudget.FindShortage(0) is { } shortage)
         {
-            _writing = null;
             while (_requesters.TryDequeue(out var refused))
             {
-                refused.Tell(new CheckpointFailed(shortage), self);
+                refused.Actor.Tell(new CheckpointFailed(shortage), self);
             }
 
+            _compactor?.Tell(new CheckpointFailed(shortage), self);
+            _compactor = null;
             return;
         }
 
         var (places, writes) = TakeDirty(Math.Min(_leftToWrite, MaxPerSlice));
         _leftToWrite -= places.Count;
-        _writing = places.Count == 0 ? null : new Slice(places, writes.Sum(static write => write.Value.Length));
-        if (_writing is not null)
-        {
-            context.Journal.Tell(new Persist(writes, _writing), self);
-        }
-
-        while (_writing is null && _requesters.TryDequeue(out var requester))
-        {
-            // The same message type serves as the reply, and means that the checkpoint is durable.
-            requester.Tell(new CheckpointRequest(), self);
-        }
+        var hasDirty = places.Count > 0;
+        log.WriteRecord(writes, places);
+        log.ContinueCut(writes, context.Epoch.Number, places.Count, MaxSliceBytes, CheckpointAt);
+        _writing = new Slice(places, writes.Sum(static write => write.Value.Length), hasDirty);
+        context.Journal.Tell(new Persist(writes, _writing), self);
     }
+
+    private JournalWrite CheckpointAt(Place place) => WPaxosJournal.State(place, states, ties.Of(place.Object));
 
     /// <summary>Takes the states of the objects that have been dirty longest, and marks those objects clean.</summary>
     private (List<Place> Places, List<JournalWrite> Writes) TakeDirty(int max)
@@ -268,7 +339,7 @@ internal sealed class Checkpointer(
         while (places.Count < max && bytes < MaxSliceBytes)
         {
             var place = table.Clean(_dirty.Dequeue());
-            var write = WPaxosJournal.State(place, states, ties.Of(place.Object));
+            var write = CheckpointAt(place);
             bytes += write.Value.Length;
             places.Add(place);
             writes.Add(write);
@@ -311,6 +382,8 @@ internal sealed class Checkpointer(
         }
     }
 
-    /// <summary>A part of a checkpoint on its way to the disk.</summary>
-    private sealed record Slice(IReadOnlyList<Place> Places, int Bytes);
+    /// <summary>A commit on its way to the disk.</summary>
+    /// <param name="Places">The slots that it makes durable.</param>
+    /// <param name="HasDirty">Whether it is part of a checkpoint of the dirty objects.</param>
+    private sealed record Slice(IReadOnlyList<Place> Places, int Bytes, bool HasDirty);
 }

@@ -18,7 +18,7 @@ namespace Paxi.Protocols.WPaxos;
 /// A plain decision arrives as <c>ExecuteDecided</c>: from the router at the owner, and from the acceptor elsewhere.
 /// <see cref="InOrderExecutor"/> waits for the object's earlier slots, and <see cref="LearnerStates"/> applies the slot
 /// to <c>ObjectStates</c> (the state machine and its sessions). At the owner, the results go to the gateway.
-/// <see cref="Checkpointer"/> later writes the object's state to the journal, and the acceptor then deletes its votes.
+/// <see cref="Checkpointer"/> later makes the slot durable, and the acceptor then deletes its votes.
 /// </para>
 /// The other parts are:
 /// <code>
@@ -39,7 +39,7 @@ namespace Paxi.Protocols.WPaxos;
 /// </code>
 /// An actor lives for one epoch. It has these states, of which <c>LearnerReadiness</c> tracks the middle two:
 /// <code>
-/// starting     takes the previous learner's tables from memory, or else loads the checkpoints
+/// starting     takes the previous learner's tables from memory, or else loads the journal
 /// catching up  executes decisions, but watches, health checks and sweeps wait
 /// caught up    has compared its table with a peer's, and the votes in the journals have been decided again
 /// stopping     saves the states if another epoch follows
@@ -53,6 +53,7 @@ internal sealed class LearnerActor : RoleActor
     private readonly LearnerStates _states;
     private readonly LearnerReads _reads;
     private readonly Checkpointer _checkpointer;
+    private readonly ExecutedLog _log;
     private readonly LearnerCatchUp _catchUp;
     private readonly LearnerReadiness _readiness;
     private readonly TableComparer _comparer;
@@ -93,7 +94,8 @@ internal sealed class LearnerActor : RoleActor
             : new RecentObjects(context, _table);
         var recovered = new RecoveredVotes(context, options, _table);
         _ties = new Ties(context, options, _table, this, clock);
-        _checkpointer = new Checkpointer(context, options, _table, states, _ties, Self);
+        _log = retained?.Log ?? new ExecutedLog(options, _table);
+        _checkpointer = new Checkpointer(context, options, _table, states, _ties, _log, Self);
         _retained = new ObjectResults(context, options, states, _checkpointer, this, clock, retained?.Expiry);
         var dead = retained?.DeadKeys ?? new DeadKeys(options, states);
         _idle = retained?.Idle ?? new IdleSessions(options, states);
@@ -112,7 +114,7 @@ internal sealed class LearnerActor : RoleActor
                 && (_changes.HasCaughtUp || TableKnown.HadCaughtUp(context)),
         };
         context.CountTowardsQuota(() => (long)_table.Objects * ObjectRows.Bytes);
-        context.DiskBudget.Reserve(() => Math.Min(_checkpointer.DirtyBytes, context.QuotaUsage.Used));
+        context.DiskBudget.Reserve(() => Math.Min(_checkpointer.DirtyBytes + _log.Bytes, context.QuotaUsage.Used));
     }
 
     protected override void PreStart()
@@ -124,7 +126,7 @@ internal sealed class LearnerActor : RoleActor
         }
         else
         {
-            _states.LoadCheckpoints();
+            _states.Load(_log);
         }
 
         _readiness.Start();
@@ -209,8 +211,8 @@ internal sealed class LearnerActor : RoleActor
             case CheckpointWanted:
                 _checkpointer.OnWanted();
                 break;
-            case CheckpointRequest:
-                _checkpointer.OnRequest(sender);
+            case CheckpointRequest request:
+                _checkpointer.OnRequest(request, sender);
                 break;
             case CompareTables compare:
                 _catchUp.Compare(compare.Peer);
@@ -308,7 +310,7 @@ internal sealed class LearnerActor : RoleActor
         {
             // The key-value store's tables pass to the next learner in memory. If TryKeep cannot arrange that, the next
             // learner loads the journal and must catch up again.
-            _readiness.HasCaughtUp &= _sweep.TryKeep(_checkpointer, _retained.Expiry);
+            _readiness.HasCaughtUp &= _sweep.TryKeep(_checkpointer, _retained.Expiry, _log);
             RetainedTables.Keep(_context, _recent);
             RetainedTables.Keep(_context, _backups);
         }
@@ -347,5 +349,6 @@ internal sealed class LearnerActor : RoleActor
         ("tied", _ties.Count),
         ("backups", _backups.Count),
         ("dirty", _checkpointer.DirtyCount),
+        ("log-bytes", _log.Bytes),
         ("refused", _invalidCount + _states.InvalidCount));
 }

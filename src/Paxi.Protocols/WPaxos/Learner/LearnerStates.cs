@@ -18,7 +18,7 @@ internal sealed class LearnerStates(
     Checkpointer checkpointer, ObjectResults retained, RecentObjects recent, DeadKeys dead, IdleSessions idle,
     LearnerCatchUp catchUp, BackupRecorder backups, ITimeProvider clock, ILoggingAdapter log)
 {
-    private readonly bool _isObserved = context.Observer.Watches;
+    private readonly SlotObserver _observer = new(context);
     private readonly SweepStamp? _stamp = SweepStamp.Of(context.Epoch.Generation);
 
     public SlotExecutor Executor => field ??= new(states, OnExecuted);
@@ -34,12 +34,7 @@ internal sealed class LearnerStates(
     public void Execute(Proposal proposal, ResultBlocks? results)
     {
         var key = proposal.Place.Object;
-        if (_isObserved)
-        {
-            context.Observer.Decided(
-                context.Self, context.Observer.LogOf(key), proposal.Place.Slot, proposal.Batch, proposal.Observed);
-        }
-
+        _observer.Decided(proposal);
         changes.Before(key);
         backups.BeforeChange(key);
         if (proposal.Share is null && ties.Count == 0 && proposal.Stamp == _stamp)
@@ -78,8 +73,10 @@ internal sealed class LearnerStates(
 
         RestoredCount++;
         backups.OnFetched(state.From);
-        Advance(place, place.Object.Length + state.State.Length);
-        ObserveRestored(place);
+        var now = clock.MonotonicClock;
+        checkpointer.OnChanged(place, place.Object.Length + state.State.Length, now);
+        ReportChange(place, now);
+        _observer.Restored(place);
         return true;
     }
 
@@ -91,7 +88,8 @@ internal sealed class LearnerStates(
         checkpointer.WriteIfDue();
     }
 
-    public void LoadCheckpoints()
+    /// <summary>Restores the durable states: the checkpoints, and then the slots in the executed log.</summary>
+    public void Load(ExecutedLog executedLog)
     {
         foreach (var (place, state) in WPaxosJournal.ReadStates(context.Store))
         {
@@ -105,49 +103,62 @@ internal sealed class LearnerStates(
                     $"the checkpoint of object {place.Object} in the journal cannot be read: {damage.Message}", damage);
             }
 
-            table.Advance(place, isDirty: false);
-            ObserveRestored(place);
-            retained.Track(place.Object);
-            states.ReportDecided(place.Object, state: null, place.Ballot.Owner, clock.MonotonicClock);
-            dead.Note(place.Object, clock.MonotonicClock);
-            retained.Limit();
+            _observer.Restored(place);
+            OnLoaded(place);
+        }
+
+        var replay = new SlotExecutor(states, _observer.Executed);
+        foreach (var record in JournalLogs.ReadExecuted(context.Store))
+        {
+            executedLog.OnRead(record, clock.MonotonicClock);
+            foreach (var proposal in record.Items)
+            {
+                var key = proposal.Place.Object;
+                if (JournalLogs.IsNext(proposal.Place, table.Executed(key)))
+                {
+                    ties.Set(key, replay.Execute(proposal, ties.Of(key), results: null));
+                    OnLoaded(proposal.Place);
+                    executedLog.MarkBehind(key, clock.MonotonicClock);
+                }
+            }
         }
 
         states.ReportLoaded(isAbsent: key => table.Executed(key) == 0);
     }
 
-    private void OnExecuted(Proposal proposal)
-    {
-        CommandCount += proposal.Batch.Count;
-        Advance(proposal.Place, proposal.Size);
-        dead.Note(proposal.Batch);
-        if (_isObserved)
-        {
-            var logId = context.Observer.LogOf(proposal.Place.Object);
-            context.Observer.Executed(context.Self, logId, proposal.Place.Slot, proposal.Batch, proposal.Observed);
-        }
-    }
-
-    private void Advance(Place place, long bytes)
+    private void OnLoaded(Place place)
     {
         var now = clock.MonotonicClock;
-        checkpointer.OnExecuted(place, bytes, now);
-        changes.After(place.Object);
+        table.Advance(place, isDirty: false);
         retained.Track(place.Object);
         states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
-        recent.Add(place, now);
         dead.Note(place.Object, now);
+        retained.Limit();
+    }
+
+    private void OnExecuted(Proposal proposal)
+    {
+        var now = clock.MonotonicClock;
+        CommandCount += proposal.Batch.Count;
+        checkpointer.OnExecuted(proposal, now);
+        ReportChange(proposal.Place, now);
+        dead.Note(proposal.Batch);
+        _observer.Executed(proposal);
+    }
+
+    private void ReportChange(Place place, TimeSpan now)
+    {
+        changes.After(place.Object);
+        states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
+        dead.Note(place.Object, now);
+
+        // Their queues keep the name for long.
+        var kept = place with { Object = table.Intern(place.Object) };
+        retained.Track(kept.Object);
+        recent.Add(kept, now);
         idle.OnExecuted(context, place, now);
         catchUp.OnExecuted(place);
         ties.OnExecuted(place);
-    }
-
-    private void ObserveRestored(Place place)
-    {
-        if (_isObserved)
-        {
-            context.Observer.Restored(context.Self, context.Observer.LogOf(place.Object), place.Slot);
-        }
     }
 
     /// <summary>Restores an object's state and its tie from another replica or a checkpoint.</summary>

@@ -11,7 +11,7 @@ namespace Paxi.Protocols.WPaxos.Learner;
 /// <param name="HasMissedChanges">Whether it had not executed all slots of the erased keys.</param>
 internal sealed record RetainedLearner(
     ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys, IdleSessions Idle,
-    List<FrozenLog> Erased, bool HasMissedChanges);
+    ExecutedLog Log, List<FrozenLog> Erased, bool HasMissedChanges);
 
 /// <summary>The learner's part in a sweep, which SweepMessages.cs describes.</summary>
 internal sealed class LearnerSweep(
@@ -55,20 +55,21 @@ internal sealed class LearnerSweep(
 
     /// <summary>At the end of an epoch, writes the changed states and keeps the tables for the next learner.</summary>
     /// <returns>False if too many keys were erased, so that the next roles must start from the journal.</returns>
-    public bool TryKeep(Checkpointer checkpointer, ResultExpiry expiry)
+    public bool TryKeep(Checkpointer checkpointer, ResultExpiry expiry, ExecutedLog log)
     {
         var erased = SweepJournal.ErasedBy(context.Store, context.NextEpoch!.Generation);
-        checkpointer.WriteAllAtEnd(except: erased?.Select(static log => log.Key).ToHashSet());
+        checkpointer.WriteAllAtEnd(except: erased?.Select(static frozen => frozen.Key).ToHashSet());
         if (erased is null)
         {
             return false;
         }
 
-        var hasMissed = erased.Exists(log => table.Executed(log.Key) != log.Last)
+        var hasMissed = erased.Exists(frozen => table.Executed(frozen.Key) != frozen.Last)
             || context.NextEpoch.Generation.Number > context.Epoch.Generation.Number + 1;
         RetainedTables.Permit(context);
         RetainedTables.Keep(context, table);
-        RetainedTables.Keep(context, new RetainedLearner(states, table, ties, expiry, dead, idle, erased, hasMissed));
+        RetainedTables.Keep(
+            context, new RetainedLearner(states, table, ties, expiry, dead, idle, log, erased, hasMissed));
         return true;
     }
 

@@ -68,7 +68,7 @@ internal sealed class LearnerTable
         Digest += change;
         Slots += place.Slot - row.Slot;
         var becomesDirty = isDirty && !row.IsDirty;
-        row = new LearnerRow(place.Slot, place.Ballot, isDirty || row.IsDirty);
+        row = new LearnerRow(place.Slot, place.Ballot, isDirty || row.IsDirty, row.IsBehind);
         return becomesDirty;
     }
 
@@ -92,16 +92,33 @@ internal sealed class LearnerTable
         _rows.Remove(key);
     }
 
-    /// <summary>Whether the object has executed slots that were not yet sent to the disk.</summary>
+    /// <summary>Whether the object has executed slots that are neither logged nor in a checkpoint.</summary>
     public bool IsDirty(ObjectKey key) => _rows.GetValueOrDefault(key).IsDirty;
 
-    /// <summary>Records that the object's executed slots were sent to the disk.</summary>
+    /// <summary>Records that the object's checkpoint was sent to the disk.</summary>
     public Place Clean(ObjectKey key)
     {
         ref var row = ref _rows[_rows.Find(key)];
-        row = row with { IsDirty = false };
+        row = new LearnerRow(row.Slot, row.Ballot, isDirty: false, isBehind: false);
         return new Place(key, row.Ballot, row.Slot);
     }
+
+    /// <summary>Records whether the object is behind, as <see cref="ExecutedLog"/> defines it.</summary>
+    /// <returns>False if that is no change, or if the object has no row.</returns>
+    public bool SetBehind(ObjectKey key, bool isBehind)
+    {
+        if (_rows.Find(key) is not (>= 0 and var number) || _rows[number].IsBehind == isBehind)
+        {
+            return false;
+        }
+
+        ref var row = ref _rows[number];
+        row = new LearnerRow(row.Slot, row.Ballot, row.IsDirty, isBehind);
+        return true;
+    }
+
+    /// <summary>Returns the row's own instance of the name, so that a queue does not keep a second one alive.</summary>
+    public ObjectKey Intern(ObjectKey key) => _rows.Find(key) is >= 0 and var number ? _rows.KeyAt(number) : key;
 
     /// <summary>Every object with its last executed slot.</summary>
     public IEnumerable<Place> Places() => Enumerable.Range(0, _rows.Count)
@@ -149,17 +166,17 @@ internal sealed class LearnerTable
 
     private static ulong Hash(ulong name, long slot) => StableHash.Mix(name + ((ulong)slot * 0x9E37_79B9_7F4A_7C15));
 
-    private readonly record struct LearnerRow(long Slot, Ballot Ballot, bool IsDirty)
+    private readonly struct LearnerRow(long slot, Ballot ballot, bool isDirty, bool isBehind)
     {
-        private readonly long _packed = (Slot << 1) | (IsDirty ? 1L : 0);
+        private readonly ulong _packed = ((ulong)slot << 2) | (isBehind ? 2UL : 0) | (isDirty ? 1UL : 0);
 
-        public long Slot => _packed >> 1;
+        public Ballot Ballot { get; } = ballot;
 
-        public bool IsDirty
-        {
-            get => (_packed & 1) != 0;
-            init => _packed = (_packed & ~1L) | (value ? 1L : 0);
-        }
+        public long Slot => (long)(_packed >> 2);
+
+        public bool IsBehind => (_packed & 2) != 0;
+
+        public bool IsDirty => (_packed & 1) != 0;
     }
 
     private sealed class Bucket

@@ -9,7 +9,7 @@ using Paxi.Protocols.WPaxos.Shared;
 namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>
-/// Decisions are not stored, so after a restart of all replicas, an acknowledged write may exist only as votes. This
+/// Decisions are stored late, so after a restart of all replicas, an acknowledged write may exist only as votes. This
 /// class settles the votes that a starting replica finds in its journal: it has their slots decided again.
 /// </summary>
 internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions options, LearnerTable table)

@@ -1,6 +1,8 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos.Learner;
 
@@ -8,10 +10,15 @@ namespace Paxi.Protocols.WPaxos.Learner;
 /// Rebuilds objects without a quorum. It restores their checkpoints, and executes the votes after them as if they were
 /// decided, because the last acknowledged writes are often only votes.
 /// </summary>
-internal sealed class VoteReplay(ObjectStates states)
+/// <param name="onExecuted">Called when a slot has taken effect.</param>
+internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecuted = null)
 {
     private readonly ObjectStates _states = states;
-    private readonly SlotExecutor _executor = new(states, static _ => { });
+    private readonly SlotExecutor _executor = new(states, onExecuted ?? (static _ => { }));
+
+    /// <summary>Creates empty states, for a rewrite of the journal while no role runs.</summary>
+    public static ObjectStates CreateStates(ReplicaContext context) => context.ObjectStates(
+        (IObjectStateMachine)context.OwnStateMachine, WPaxosOptions.Create(context.Settings).Sessions);
 
     /// <summary>The last slot of each object, and its tie.</summary>
     public Dictionary<ObjectKey, (Place Place, Share? Tie)> Objects { get; } = [];
@@ -24,6 +31,16 @@ internal sealed class VoteReplay(ObjectStates states)
         var (tie, state) = WPaxosWire.ReadTie(checkpoint);
         _states.ReadObject(place.Object, state);
         Advance(place, tie);
+    }
+
+    /// <summary>Executes a slot of the executed log, unless the object's checkpoint includes it.</summary>
+    public void ExecuteLogged(Proposal executed)
+    {
+        var (last, tie) = Objects.GetValueOrDefault(executed.Place.Object);
+        if (JournalLogs.IsNext(executed.Place, last.Slot))
+        {
+            Advance(executed.Place, _executor.Execute(executed, tie, results: null));
+        }
     }
 
     /// <summary>Returns false unless the vote is for the next slot of its object, and can follow the last.</summary>

@@ -121,6 +121,12 @@ internal sealed record CheckpointWanted : INoSerializationVerificationNeeded
     public static readonly CheckpointWanted Instance = new();
 }
 
+/// <summary>Timer or learner → acceptor: cut the vote log, because it is old or a compaction follows.</summary>
+internal sealed record CutVoteLog : INoSerializationVerificationNeeded
+{
+    public static readonly CutVoteLog Instance = new();
+}
+
 /// <summary>
 /// Router or learner → acceptor: every slot up to these places is decided, and the learner need not be told. This
 /// replica has proposed them, fetched their state, or executed them from its queue.

@@ -1,5 +1,6 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Messages;
 using static Paxi.Shared.SweepRecords;
@@ -111,8 +112,9 @@ internal static class SweepJournal
     private static List<JournalWrite> EraseSealed(IJournalStore store, long applied, KeyGeneration next)
     {
         var (swept, parts) = (next.SweptEpoch, store.ReadDurable(ListTable).Take(2).ToList());
+        var logs = parts.Take(1).SelectMany(static part => Parse(part.Value, ReadLogs)).ToList();
         List<JournalWrite> writes =
-            [.. parts.Take(1).SelectMany(static part => Parse(part.Value, ReadLogs)).SelectMany(Erase)];
+            [.. logs.SelectMany(Erase), .. JournalLogs.Erased(store, swept, logs.Select(static log => log.Key))];
         if (parts.Count > 1)
         {
             // Only a driver of release 0.4.0 makes several parts.
@@ -129,21 +131,24 @@ internal static class SweepJournal
     /// <summary>Erases all slots of the keys, because an absent voter may lag or have undecided votes.</summary>
     private static List<JournalWrite> EraseMissed(IJournalStore store, long applied, long swept, bool areMany)
     {
-        // An object with votes always has a promise.
         var listed = Missed(store, applied, swept).Select(static log => log.Key);
-        var keys = (!areMany ? listed : listed.Intersect(
-            WPaxosJournal.ReadPromises(store).Select(static promise => promise.Object)
-                .Concat(WPaxosJournal.ReadStates(store).Select(static state => state.Place.Object)))).ToHashSet();
+        var keys = (areMany ? listed.Intersect(StoredKeys(store)) : listed).ToHashSet();
         return
         [
             .. keys.SelectMany(static key => Erase(new FrozenLog(key, 0, 0))),
             .. WPaxosJournal.ReadVotes(store).Where(vote => keys.Contains(vote.Place.Object))
                 .Select(static vote => WPaxosJournal.DeleteVote(vote.Place.Object, vote.Place.Slot)),
+            .. JournalLogs.Erased(store, swept, keys),
             Put(RecordTable, SessionsKey, writer => writer.Raw(ReadFetched(store).Sessions.Span)),
             StillSynced(store, ReadIndex(store, applied, swept).Select(static list => list.Epoch)),
             .. Applied(swept),
         ];
     }
+
+    /// <summary>An object with votes always has a promise.</summary>
+    private static IEnumerable<ObjectKey> StoredKeys(IJournalStore store) =>
+        WPaxosJournal.ReadPromises(store).Select(static promise => promise.Object)
+            .Concat(WPaxosJournal.ReadDurableSlots(store).Select(static place => place.Object));
 
     private static JournalWrite[] Applied(long swept) =>
         [.. Discarded(), Put(RecordTable, SweptKey, writer => writer.VarInt(swept))];

@@ -15,10 +15,10 @@ namespace Paxi.Protocols.WPaxos.Shared;
 /// table 3   object                         slot u64, ballot u64, state   the learner's checkpoint: the object and its
 ///                                                                        sessions after that slot, and its ballot
 /// table 4   (empty)                        epoch u64                     the last epoch in which the sync completed
-/// tables 5, 6, 7 and 9 are described in SweepRecords.cs, and table 8 in LossJournal.cs
+/// tables 5, 6, 7 and 9 are described in SweepRecords.cs, table 8 in LossJournal.cs, and the rest in JournalLogs.cs
 /// </code>
 /// The keys of table 2 use big-endian numbers, so that the votes of one object's log are adjacent and sorted by slot. A
-/// vote is deleted only when its object's checkpoint covers it, so after a restart the checkpoints show which votes
+/// vote is deleted only when its object's durable state covers it, so after a restart those states show which votes
 /// were deleted.
 /// </summary>
 internal static class WPaxosJournal
@@ -29,6 +29,12 @@ internal static class WPaxosJournal
     public const byte SyncTable = 4;
 
     private const int NumberBytes = sizeof(ulong);
+
+    private static readonly byte[] s_objectTables =
+    [
+        PromiseTable, VoteTable, StateTable, SyncTable,
+        JournalLogs.VoteLogTable, JournalLogs.ExecutedLogTable, JournalLogs.ErasedTable,
+    ];
 
     public static JournalWrite Promised(ObjectKey key, Ballot ballot)
     {
@@ -75,7 +81,7 @@ internal static class WPaxosJournal
 
     /// <summary>Deletes all records of objects. Those of a custom state machine may begin with 0xFF.</summary>
     public static IEnumerable<JournalWrite> EraseAll(IJournalStore store) =>
-        new[] { PromiseTable, VoteTable, StateTable, SyncTable }.Select(table => JournalWrite.DeleteRange(
+        s_objectTables.Select(table => JournalWrite.DeleteRange(
             table, default,
             (byte[])[.. store.Read(table, new[] { byte.MaxValue }).LastOrDefault().Key ?? [], byte.MaxValue]));
 
@@ -106,13 +112,28 @@ internal static class WPaxosJournal
         }
     }
 
-    /// <summary>Reads the votes, grouped by object and sorted by slot.</summary>
+    /// <summary>Reads the votes of table 2 and of the vote log, grouped by object and sorted by slot.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
-    public static IEnumerable<(Place Place, Proposal Proposal)> ReadVotes(IJournalStore store, ObjectKey? only = null)
+    public static IEnumerable<(Place Place, Proposal Proposal)> ReadVotes(IJournalStore store)
     {
-        var records = only is { } one
-            ? store.ReadRange(VoteTable, VoteKey(one, 0), VoteKey(one, long.MaxValue), waits: true)
-            : store.Read(VoteTable);
+        // The log is read first, because a cut moves votes from it to the table.
+        var logged = JournalLogs.ReadVotes(store).SelectMany(static record => record.Items)
+            .Select(static vote => (vote.Place, Proposal: vote)).ToList();
+        var votes = ParseVotes(store.Read(VoteTable));
+        return logged is [] ? votes : logged.Concat(votes)
+            .OrderBy(static vote => (vote.Place.Object, vote.Place.Slot))
+            .ThenByDescending(static vote => vote.Place.Ballot)
+            .DistinctBy(static vote => (vote.Place.Object, vote.Place.Slot));
+    }
+
+    /// <summary>Reads one object's votes, sorted by slot. The vote log must be empty.</summary>
+    /// <exception cref="JournalException">The stored data is inconsistent.</exception>
+    public static IEnumerable<(Place Place, Proposal Proposal)> ReadVotes(IJournalStore store, ObjectKey key) =>
+        ParseVotes(store.ReadRange(VoteTable, VoteKey(key, 0), VoteKey(key, long.MaxValue), waits: true));
+
+    private static IEnumerable<(Place Place, Proposal Proposal)> ParseVotes(
+        IEnumerable<KeyValuePair<byte[], byte[]>> records)
+    {
         foreach (var (key, value) in records)
         {
             var (name, slot) = ParseVoteKey(key);
@@ -134,9 +155,27 @@ internal static class WPaxosJournal
     /// <summary>Reads the checkpoints, whose states have the format of <see cref="WPaxosWire.WriteTied"/>.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
     public static IEnumerable<(Place Place, ReadOnlyMemory<byte> State)> ReadStates(
-        IJournalStore store, ObjectKey first = default)
+        IJournalStore store, ObjectKey first = default) => ParseStates(store.Read(StateTable, first.Bytes));
+
+    /// <summary>Reads the slots that the durable states include. Each object's highest one is among them.</summary>
+    /// <exception cref="JournalException">The stored data is inconsistent.</exception>
+    public static IEnumerable<Place> ReadDurableSlots(IJournalStore store)
     {
-        foreach (var (key, value) in store.Read(StateTable, first.Bytes))
+        // The log is read first, because the learner may be moving slots from it to the checkpoints.
+        var logged = JournalLogs.ReadExecuted(store).SelectMany(static record => record.Items);
+        return logged.Select(static slot => slot.Place).Concat(ReadStates(store).Select(static state => state.Place));
+    }
+
+    /// <summary>Reads one object's checkpoint; null if it has none.</summary>
+    /// <exception cref="JournalException">The stored data is inconsistent.</exception>
+    public static (Place Place, ReadOnlyMemory<byte> State)? FindState(IJournalStore store, ObjectKey key) =>
+        ParseStates(store.ReadRange(StateTable, key.Bytes, (byte[])[.. key.Span, 0], waits: true)).ToList()
+            is [var found] ? found : null;
+
+    private static IEnumerable<(Place Place, ReadOnlyMemory<byte> State)> ParseStates(
+        IEnumerable<KeyValuePair<byte[], byte[]>> records)
+    {
+        foreach (var (key, value) in records)
         {
             if (value.Length < 2 * NumberBytes)
             {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
@@ -35,6 +36,9 @@ internal sealed class ObjectSplitter(
 
     private readonly IObjectStateMachine _machine = machine;
     private readonly List<OwnedPart> _parts = [];
+
+    /// <summary>The last of those parts for each object, without the transactions.</summary>
+    private readonly Dictionary<ObjectKey, OwnedPart?> _lastParts = [];
     private readonly KeyFloors _floors = new(context, machine);
     private Propose? _propose;
 
@@ -82,24 +86,15 @@ internal sealed class ObjectSplitter(
         // A command that names no object goes to the object with the empty name.
         var key = objects.Count == 0 ? default : objects[0];
         var isRead = _machine.IsReadOnly(body.Span);
-        for (var index = _parts.Count - 1; index >= 0; index--)
+        ref var part = ref CollectionsMarshal.GetValueRefOrAddDefault(_lastParts, key, out _);
+        if (part is null || part.Bytes + body.Length > MaxForwardedBytes)
         {
-            var part = _parts[index];
-            if (part.Object == key && part.Transaction is null)
-            {
-                if (part.Bytes + body.Length > MaxForwardedBytes)
-                {
-                    break;
-                }
-
-                part.IsRead &= isRead;
-                part.Bytes += body.Length;
-                part.Commands.Add((sequence, body));
-                return null;
-            }
+            _parts.Add(part = new OwnedPart(key, new(capacity: 1)) { IsRead = true });
         }
 
-        _parts.Add(new OwnedPart(key, [(sequence, body)]) { IsRead = isRead, Bytes = body.Length });
+        part.IsRead &= isRead;
+        part.Bytes += body.Length;
+        part.Commands.Add((sequence, body));
         return null;
     }
 
@@ -109,6 +104,8 @@ internal sealed class ObjectSplitter(
     {
         foreach (var part in _parts)
         {
+            // Clearing the dictionary would take time in proportion to the largest block so far.
+            _lastParts.Remove(part.Object);
             var canReuseBatch = isWhole && !_isStamped && part.Commands.Count == batch.Count;
             var commands = canReuseBatch ? batch : BatchWriter.Block(session, lowest, part.Commands);
             take(part, new OwnedRequest(commands, _propose!.Asked, _propose.Hops, part.IsRead)
