@@ -86,6 +86,10 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
     public void StartWith(int index, params string[] options) => _replicas[index] =
         PaxiProcess.Start(["server", "--id", Id(index), "--config", ConfigurationFile, "--data", Data, .. options]);
 
+    /// <summary>Starts one of the first voters with more environment variables.</summary>
+    public void StartWithVariables(int index, params (string Name, string Value)[] variables) => _replicas[index] =
+        PaxiProcess.StartProgram("paxi.dll", ["server", "--id", Id(index), "--config", ConfigurationFile, "--data", Data], variables);
+
     /// <summary>Starts one of the first voters with additional HOCON that the others lack.</summary>
     public void StartWithSettings(int index, string settings)
     {

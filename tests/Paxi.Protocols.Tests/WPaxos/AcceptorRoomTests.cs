@@ -82,6 +82,25 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
         Vote(7);
     }
 
+    /// <summary>An answer would count as a vote for both proposals.</summary>
+    [Theory]
+    [InlineData(33, 1)]
+    [InlineData(1, 33)]
+    public void A_full_acceptor_does_not_answer_a_round_of_which_it_admits_only_a_part(long first, long second)
+    {
+        for (var slot = 2; slot <= 32; slot++)
+        {
+            Vote(slot);
+        }
+
+        Tell(new DecidedHere([new Place(s_key, s_ballot, 32)]));
+        Receive(new Accepts(Second, 1, 40, [.. Accepts(first).Proposals, .. Accepts(second).Proposals], []));
+        Advance(5);
+
+        Assert.Empty(Sent<Accepted>());
+        Assert.Equal(("1", "32"), (Status("no_room"), Status("votes")));
+    }
+
     /// <summary>After a restart no vote since the checkpoint is known to be decided, and they are decided again from the first on.</summary>
     [Fact]
     public void A_missing_vote_is_let_in_however_many_stand_behind_it()
