@@ -47,13 +47,19 @@ public sealed class PaxiDistributedLock : IDistributedLock
     IDistributedSynchronizationHandle IDistributedLock.Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
         Acquire(timeout, cancellationToken);
 
-    async ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(
+    // These two are not async, so that they reject an invalid timeout at the call.
+    ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(
         TimeSpan timeout, CancellationToken cancellationToken) =>
-        await TryAcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
+        UpcastAsync<PaxiDistributedLockHandle?, IDistributedSynchronizationHandle?>(
+            TryAcquireAsync(timeout, cancellationToken));
 
-    async ValueTask<IDistributedSynchronizationHandle> IDistributedLock.AcquireAsync(
+    ValueTask<IDistributedSynchronizationHandle> IDistributedLock.AcquireAsync(
         TimeSpan? timeout, CancellationToken cancellationToken) =>
-        await AcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
+        UpcastAsync<PaxiDistributedLockHandle, IDistributedSynchronizationHandle>(
+            AcquireAsync(timeout, cancellationToken));
+
+    private static async ValueTask<TBase> UpcastAsync<T, TBase>(ValueTask<T> result)
+        where T : TBase => await result.ConfigureAwait(false);
 
     private static TimeSpan Checked(TimeSpan? timeout) => timeout switch
     {

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.Serialization;
 using Akka;
 using Akka.Actor;
 using Akka.Persistence.Journal;
@@ -172,10 +173,27 @@ public sealed class PaxiReadJournal :
         from index in Enumerable.Range(0, record.Events.Length)
         let own = tags?.Of(record.First + index) ?? []
         where onlyTag is null || own.Contains(onlyTag)
-        let stored = record.Deserialize(index, persistenceId, _system)
-        let offset = Offset.Sequence(lastOffset - (record.Last - stored.SequenceNr))
+        let offset = lastOffset - (record.Last - record.First - index)
+        let stored = Deserialize(record, index, persistenceId, offset)
         from adapted in _adapters.Get(stored.Payload.GetType()).FromJournal(stored.Payload, stored.Manifest).Events
-        select new EventEnvelope(offset, persistenceId, stored.SequenceNr, adapted, stored.Timestamp, own);
+        select new EventEnvelope(
+            Offset.Sequence(offset), persistenceId, stored.SequenceNr, adapted, stored.Timestamp, own);
+
+    /// <summary>A serializer may throw any exception, and does not know which event it reads.</summary>
+    private Akka.Persistence.Persistent Deserialize(EventRecord record, int index, string persistenceId, long offset)
+    {
+        try
+        {
+            return record.Deserialize(index, persistenceId, _system);
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            throw new SerializationException(
+                $"Event {record.First + index} of the persistence ID {persistenceId}, at offset {offset}, cannot be "
+                + $"deserialized: {cause.Message} Fix its serializer, or continue the query after that event.",
+                cause);
+        }
+    }
 }
 
 /// <summary>The class that the configuration of the query plugin names.</summary>

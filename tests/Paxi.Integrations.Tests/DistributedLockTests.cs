@@ -14,6 +14,18 @@ public sealed class DistributedLockTests(ReplicaFixture replica) : IClassFixture
     private readonly PaxiDistributedLockProvider _locks = new(replica.Client);
 
     [Fact]
+    public void AnInvalidTimeoutIsRejectedAtTheCall()
+    {
+        IDistributedLock named = _locks.CreateLock("invalid");
+        Action[] calls =
+        [
+            () => named.AcquireAsync(TimeSpan.FromSeconds(-2)).AsTask(),
+            () => named.TryAcquireAsync(TimeSpan.FromSeconds(-2)).AsTask(),
+        ];
+        Assert.All(calls, static call => Assert.Throws<ArgumentOutOfRangeException>(call));
+    }
+
+    [Fact]
     public async Task HoldersTakeTurnsWithRisingFences()
     {
         var (inside, fences) = (0, new List<long>());

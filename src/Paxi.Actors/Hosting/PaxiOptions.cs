@@ -62,7 +62,9 @@ public class PaxiClientOptions
 
         var own = text.Length == 0 ? Config.Empty : ConfigurationFactory.ParseString(text.ToString());
         own = Tls?.ToHocon().WithFallback(own) ?? own;
-        return Settings is null ? own : own.WithFallback(Paxi.Actors.Configuration.Reference.Under("paxi", Settings));
+        return Settings is null or { IsEmpty: true }
+            ? own
+            : own.WithFallback(Paxi.Actors.Configuration.Reference.Under("paxi", Settings));
     }
 }
 

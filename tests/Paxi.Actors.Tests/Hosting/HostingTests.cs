@@ -190,6 +190,10 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
     }
 
     [Fact]
+    public void Empty_settings_without_addresses_add_nothing() =>
+        Assert.True(new PaxiClientOptions { Settings = "" }.ToHocon().IsEmpty);
+
+    [Fact]
     public void The_extension_is_loaded_at_start_when_it_is_named()
     {
         var system = Create("loaded", ConfigurationFactory.ParseString(

@@ -1,4 +1,7 @@
 using System.Collections.Concurrent;
+using System.Globalization;
+using System.Runtime.Serialization;
+using System.Text.RegularExpressions;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
@@ -46,6 +49,19 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
         Assert.Throws<ArgumentException>(() => App.Queries.EventsByTag(_tag, Offset.TimeBasedUuid(Guid.NewGuid())));
         var byId = await App.RunAsync(App.Queries.CurrentEventsByPersistenceId($"{_id}/other", 0, 9));
         Assert.Equal([1, 0, 1], byId.Select(static envelope => envelope.Tags.Length));
+    }
+
+    [Fact]
+    public async Task AnUnreadableEventIsNamedWithTheOffsetThatSkipsIt()
+    {
+        await (await App.RecoverAsync(_id)).PersistAsync(Tag("a"), Tag(new Unreadable { Number = 1 }), Tag("c"));
+
+        var failure = await Assert.ThrowsAsync<SerializationException>(() => App.TaggedAsync(_tag));
+
+        var named = Regex.Match(failure.Message, $@"^Event 2 of the persistence ID {_id}, at offset (\d+),");
+        Assert.True(named.Success, failure.Message);
+        var offset = long.Parse(named.Groups[1].Value, CultureInfo.InvariantCulture);
+        Assert.Equal("3:c", Text(await App.TaggedAsync(_tag, Offset.Sequence(offset))));
     }
 
     [Fact]
@@ -357,4 +373,12 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
 
     private async Task<(long OfEntity, long OfTag)> CountKeysAsync() =>
         (await fixture.CountAsync($"{_id}/"), await fixture.CountAsync($"%tags/{_tag}/"));
+
+    public sealed class Unreadable
+    {
+        public int Number { get; set; }
+
+        [OnDeserialized]
+        internal void Refuse(StreamingContext context) => throw new InvalidOperationException($"{Number} is not valid.");
+    }
 }
