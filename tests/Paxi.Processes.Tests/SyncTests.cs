@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Paxi.Processes.Tests;
 
-/// <summary>A killed process keeps its unsynced writes in the page cache, so only counting the syncs finds a missing one.</summary>
+/// <summary>The page cache outlives a killed process, so only counting the syncs finds a missing one.</summary>
 public sealed class SyncTests
 {
     /// <summary>Appends a byte to the file <c>SYNCS</c> after each sync of a write-ahead log of RocksDB.</summary>

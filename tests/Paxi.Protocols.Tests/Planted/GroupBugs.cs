@@ -19,18 +19,27 @@ internal static class GroupBugs
 {
     public static ImmutableArray<PlantedBug> All { get; } =
     [
-        Bug("group answered before its commit", "the results of the dry run are sent at once", "a speculative result that is taken for final",
-            Editing(static (tried, context) => context.Role(KernelRoles.Gateway).Tell(new Executed(0, default, 0, tried.Results)))),
-        Bug("lost comparison outside the session", "a transaction that changes no value leaves no outcome in its first object",
+        Bug("group answered before its commit", "the results of the dry run are sent at once",
+            "a speculative result that is taken for final",
+            Editing(static (tried, context) =>
+                context.Role(KernelRoles.Gateway).Tell(new Executed(0, default, 0, tried.Results)))),
+        Bug("lost comparison outside the session",
+            "a transaction that changes no value leaves no outcome in its first object",
             "a failed comparison that is answered like a read",
-            Editing(static (tried, _) => Array.ForEach(tried.Changes, static changes => changes.RemoveAll(static change => ObjectChange.Read(change).State is null)))),
-        Bug("outcomes only in the primary", "a transaction whose first object is not the group's primary leaves no outcome",
-            "the rule for a single transaction, applied to a group", Editing(static (tried, _) => KeepOutcomesOfPrimary(tried))),
-        Bug("changes of a group in reverse", "a slot applies the changes of its transactions from the last to the first",
-            "a redo log that is replayed like an undo log", Editing(static (tried, _) => Array.ForEach(tried.Changes, static changes => changes.Reverse()))),
+            Editing(static (tried, _) => Array.ForEach(tried.Changes, static changes =>
+                changes.RemoveAll(static change => ObjectChange.Read(change).State is null)))),
+        Bug("outcomes only in the primary",
+            "a transaction whose first object is not the group's primary leaves no outcome",
+            "the rule for a single transaction, applied to a group",
+                Editing(static (tried, _) => KeepOutcomesOfPrimary(tried))),
+        Bug("changes of a group in reverse",
+            "a slot applies the changes of its transactions from the last to the first",
+            "a redo log that is replayed like an undo log",
+                Editing(static (tried, _) => Array.ForEach(tried.Changes, static changes => changes.Reverse()))),
         Bug("group on one snapshot", "each transaction of a group sees the states from before the group",
             "a batch that checks all comparisons before it writes",
-            Seams.Hands(static context => context with { ObjectStates = (machine, limits) => new Forgetful(context.ObjectStates(machine, limits)) })),
+            Seams.Hands(static context => context with { ObjectStates = (machine, limits) =>
+                new Forgetful(context.ObjectStates(machine, limits)) })),
     ];
 
     private static PlantedBug Bug(string name, string what, string origin, Plant plant) => new(name, what, origin)
@@ -39,7 +48,8 @@ internal static class GroupBugs
         Protocol = WPaxosProtocol.WPaxos,
         Options = Runs.Busy with { Level = Epoch.HighestLevel },
         Seeds = 300,
-        Plans = new PlanChange("seeds with many transactions", static plan => plan.Focus == RunFocus.Transactions ? plan : null),
+        Plans = new PlanChange("seeds with many transactions", static plan =>
+            plan.Focus == RunFocus.Transactions ? plan : null),
         Plants = ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Learner, plant),
     };
 
@@ -50,7 +60,8 @@ internal static class GroupBugs
     {
         for (var index = 1; index < tried.Changes.Length; index++)
         {
-            var states = tried.Changes[index].Select(static change => (ObjectChange.Read(change) with { Outcome = null }).ToBytes());
+            var states = tried.Changes[index].Select(static change =>
+                (ObjectChange.Read(change) with { Outcome = null }).ToBytes());
             tried.Changes[index] = [.. states.Where(static change => !change.IsEmpty)];
         }
     }
@@ -100,7 +111,8 @@ internal static class GroupBugs
 
         public override void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change) => right.ApplyChange(key, change);
 
-        public override void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results) => right.Execute(objects, batch, results);
+        public override void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results) =>
+            right.Execute(objects, batch, results);
 
         public override IReadOnlyList<ResultBlock> Read(Batch batch) => right.Read(batch);
 

@@ -31,14 +31,16 @@ internal static class JournalLogBugs
         },
         Bug("vote log dropped at a start", "the votes in the log are deleted instead of moved") with
         {
-            Journal = static (_, epoch, right) => WithoutPuts(right(epoch), WPaxosJournal.VoteTable, JournalLogs.VoteLogTable),
+            Journal = static (_, epoch, right) =>
+                WithoutPuts(right(epoch), WPaxosJournal.VoteTable, JournalLogs.VoteLogTable),
         },
         Bug("erased key in the executed log", "a sweep does not list the keys whose logged slots no longer count") with
         {
             Options = Runs.Three with { Zones = 3, Nodes = 1, Operations = 600, Level = Epoch.HighestLevel },
             ChangesMembers = true,
             Plans = new("only the seeds with sweeps", static plan => RunPlanner.Sweeps(plan) ? plan : null),
-            Journal = static (_, epoch, right) => [.. right(epoch).Where(static write => write.Table != JournalLogs.ErasedTable)],
+            Journal = static (_, epoch, right) =>
+                [.. right(epoch).Where(static write => write.Table != JournalLogs.ErasedTable)],
         },
     ];
 
@@ -62,7 +64,8 @@ internal static class JournalLogBugs
             ? [.. writes.Where(write => write.Table != table)]
             : writes;
 
-    private sealed class PutDropper(RoleDefinition right, ReplicaContext context, byte table, byte log) : Interposer(right, context)
+    private sealed class PutDropper(RoleDefinition right, ReplicaContext context, byte table, byte log)
+        : Interposer(right, context)
     {
         protected override ReplicaContext Change(ReplicaContext context) => context with { Journal = Self };
 

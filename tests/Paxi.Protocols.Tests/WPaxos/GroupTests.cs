@@ -51,7 +51,8 @@ public sealed class GroupTests(ITestOutputHelper output)
         output.WriteLine($"writes a second: {written / 2}");
         Assert.InRange(written / 2, 200, int.MaxValue);
 
-        void Work(SimulatedClient client, string key) => client.Send(new Transact([new Get("guard"), Write(key)]), reply =>
+        void Work(SimulatedClient client, string key) =>
+            client.Send(new Transact([new Get("guard"), Write(key)]), reply =>
         {
             Assert.Equal(Outcome.Done, reply.Outcome);
             if (cluster.Simulated.World.Now < end)
@@ -75,7 +76,8 @@ public sealed class GroupTests(ITestOutputHelper output)
             cluster, Transfer("a", "shared"), Transfer("b", "shared"), tooLarge, Transfer("c", "shared"), invalid,
             Transfer("shared", "y"));
 
-        Assert.Equal([2, 4], replies.Index().Where(static one => one.Item.Outcome != Outcome.Done).Select(static one => one.Index));
+        Assert.Equal([2, 4],
+            replies.Index().Where(static one => one.Item.Outcome != Outcome.Done).Select(static one => one.Index));
         Assert.Contains("too large together", replies[2].Error, StringComparison.Ordinal);
         Assert.Equal(Outcome.Failed, replies[4].Outcome);
         Assert.Equal(900_000, cluster.Do(Ohio, new Get(large[0])).Value?.Length);
@@ -86,7 +88,8 @@ public sealed class GroupTests(ITestOutputHelper output)
     {
         using var cluster = new ThreeRegionCluster();
         Command[] orders =
-            [.. Enumerable.Range(0, 12).Select(static key => new Transact([new Set($"k{key}", new byte[400_000]), Write("shared")]))];
+            [.. Enumerable.Range(0, 12).Select(static key =>
+                new Transact([new Set($"k{key}", new byte[400_000]), Write("shared")]))];
 
         Assert.All(SendTogether(cluster, orders), static reply => Assert.Equal(Outcome.Done, reply.Outcome));
         AssertConverged(cluster);
@@ -101,7 +104,8 @@ public sealed class GroupTests(ITestOutputHelper output)
         {
             var before = cluster.Simulated.Network.Counters.Bytes;
             byte[] value = [.. Enumerable.Repeat(run, 10_000)];
-            cluster.Do(Ohio, new Conditional([], [.. Enumerable.Range(0, 5).Select(key => new Put($"k{key}", value))], []));
+            cluster.Do(Ohio,
+                new Conditional([], [.. Enumerable.Range(0, 5).Select(key => new Put($"k{key}", value))], []));
             cluster.Advance(0.2);
             sent.Add(cluster.Simulated.Network.Counters.Bytes - before);
         }

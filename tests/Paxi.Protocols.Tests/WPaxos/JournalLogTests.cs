@@ -36,12 +36,14 @@ public sealed class JournalLogTests
         store.Commit([JournalLogs.Append(JournalLogs.ExecutedLogTable, 9, record)], Assert.Null);
 
         var stored = Assert.Single(store.Read(11));
-        Assert.Equal(("0000000000000009", "0103" + Slot), (Convert.ToHexString(stored.Key), Convert.ToHexString(stored.Value)));
+        Assert.Equal(("0000000000000009", "0103" + Slot),
+            (Convert.ToHexString(stored.Key), Convert.ToHexString(stored.Value)));
         Assert.Equal(proposal.Place, Assert.Single(Assert.Single(JournalLogs.ReadExecuted(store)).Items).Place);
 
         store.Commit(JournalLogs.Erased(store, epoch: 4, [key]), Assert.Null);
         stored = Assert.Single(store.Read(12));
-        Assert.Equal(("0000000000000004", "0104016B"), (Convert.ToHexString(stored.Key), Convert.ToHexString(stored.Value)));
+        Assert.Equal(("0000000000000004", "0104016B"),
+            (Convert.ToHexString(stored.Key), Convert.ToHexString(stored.Value)));
         Assert.Empty(Assert.Single(JournalLogs.ReadExecuted(store)).Items);
     }
 
@@ -120,8 +122,10 @@ public sealed class JournalLogTests
         Pass(cluster, 1);
 
         Assert.Equal(2, answers.Count);
-        Assert.Equal((0, 0), (node.Disk.Count(JournalLogs.VoteLogTable), node.Disk.Count(JournalLogs.ExecutedLogTable)));
-        Assert.Equal("abc", string.Concat(WPaxosJournal.ReadStates(node.Store).Select(static state => state.Place.Object)));
+        Assert.Equal((0, 0),
+            (node.Disk.Count(JournalLogs.VoteLogTable), node.Disk.Count(JournalLogs.ExecutedLogTable)));
+        Assert.Equal("abc",
+            string.Concat(WPaxosJournal.ReadStates(node.Store).Select(static state => state.Place.Object)));
 
         void Request(CheckpointRequest request)
         {
@@ -167,7 +171,8 @@ public sealed class JournalLogTests
         return cluster;
     }
 
-    private static void Pass(SimulatedCluster cluster, double seconds) => cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+    private static void Pass(SimulatedCluster cluster, double seconds) =>
+        cluster.World.Advance(TimeSpan.FromSeconds(seconds));
 
     private static void AwaitCommits(SimulatedCluster cluster, int count)
     {
@@ -209,7 +214,8 @@ public sealed class JournalLogTests
         {
             var read = cluster.ClientAt("2.1").Execute(new Get(key));
             Assert.Equal(Outcome.Done, read.Outcome);
-            Assert.True(string.CompareOrdinal(read.Text, $"{number:D8}") >= 0, $"{key} is {read.Text}, but {number} was acknowledged");
+            Assert.True(string.CompareOrdinal(read.Text, $"{number:D8}") >= 0,
+                $"{key} is {read.Text}, but {number} was acknowledged");
         }
 
         cluster.ThrowIfFailed();

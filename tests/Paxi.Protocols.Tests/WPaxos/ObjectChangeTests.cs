@@ -25,7 +25,8 @@ public sealed class ObjectChangeTests
         Gen.Select(Gen.Int[0, 16], Gen.Int[0, 3], Gen.Int[1, 16]).ForAll(300, static counts =>
         {
             var (old, added, limit) = counts;
-            var values = Enumerable.Range(0, added + old).Select(static age => Enumerable.Repeat((byte)age, 100).ToArray()).ToArray();
+            var values = Enumerable.Range(0, added + old).Select(static age =>
+                Enumerable.Repeat((byte)age, 100).ToArray()).ToArray();
 
             var change = new ObjectChange(null, Transmitted(values[added..], [.. values.Take(limit)]));
 
@@ -51,12 +52,14 @@ public sealed class ObjectChangeTests
 
     [Fact]
     public void Any_bytes_are_a_change_or_are_refused() => Gen.Byte[0, 3].Array[0, 24].ForAll(5_000, static bytes =>
-        Assert.True(Record.Exception(() => ObjectChange.Read(bytes).State?.Apply(() => Versions([[1]]))) is null or WireFormatException));
+        Assert.True(Record.Exception(() =>
+            ObjectChange.Read(bytes).State?.Apply(() => Versions([[1]]))) is null or WireFormatException));
 
     private static StateChange Transmitted(byte[][] before, byte[][] after)
     {
         byte[] state = [7, .. Versions(after)];
-        return ObjectChange.Read(new ObjectChange(null, StateChange.Of(state, state.AsMemory(1), Versions(before))).ToBytes()).State!;
+        return ObjectChange.Read(
+            new ObjectChange(null, StateChange.Of(state, state.AsMemory(1), Versions(before))).ToBytes()).State!;
     }
 
     private static byte[] Versions(byte[][] values)

@@ -28,7 +28,7 @@ internal sealed class UndecidedVotes(
 
     private TimeSpan Now => clock.MonotonicClock;
 
-    /// <summary>Call this after storing a vote. Most are decided before the next check, and are never tracked.</summary>
+    /// <summary>Call this after each vote. Most are decided before the next check, and are never tracked.</summary>
     public void OnVote()
     {
         if (!_isTimerActive)

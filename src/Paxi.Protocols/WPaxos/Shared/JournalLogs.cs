@@ -18,8 +18,8 @@
 //    epoch ends, and after a crash, FoldVotes moves all of it to table 2. That includes votes that were dropped. The
 //    next acceptor deletes them by rule 2, unless their key is erased first. So the log is also cut when a sweep
 //    freezes keys, which get no further vote.
-// 6. A sweep does not rewrite the executed log. The commit that erases the keys lists them in table 12, and readers skip
-//    their slots from earlier epochs. The list is deleted with the last of those slots.
+// 6. A sweep does not rewrite the executed log. The commit that erases the keys lists them in table 12, and readers
+//    skip their slots from earlier epochs. The list is deleted with the last of those slots.
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
@@ -103,7 +103,8 @@ internal static class JournalLogs
     public static bool IsNext(Place logged, long executed) => logged.Slot <= executed + 1
         ? logged.Slot > executed
         : throw new JournalException(
-            $"the journal is damaged: it has slot {logged.Slot} of object {logged.Object}, but lacks slot {executed + 1}");
+            $"the journal is damaged: it has slot {logged.Slot} of object {logged.Object}, "
+            + $"but lacks slot {executed + 1}");
 
     /// <summary>The next writes that empty the vote log by rule 5; none if it is empty.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
