@@ -58,7 +58,14 @@ public sealed class DeadlineSchedulerTests : IDisposable
     public void Work_caused_by_timers_runs_on_the_timer_thread_after_all_due_timers()
     {
         using var gate = new ManualResetEventSlim();
-        Actions.ScheduleOnce(TimeSpan.Zero, gate.Wait);
+        Actions.ScheduleOnce(TimeSpan.Zero, () =>
+        {
+            _fired.Add("gate");
+            gate.Wait();
+        });
+
+        // The thread would otherwise take "a" together with the gate if it wakes before "b" is scheduled.
+        Assert.Equal(["gate"], Take(1));
         foreach (var name in new[] { "a", "b" })
         {
             Actions.ScheduleOnce(TimeSpan.Zero, () =>
