@@ -181,7 +181,8 @@ public sealed class VersionTests
     [InlineData("paxos", "snapshot { every-slots = 2, retain-slots = 1 }", "a snapshot")]
     [InlineData("epaxos", "", "a command in the log")]
     [InlineData("paxos_groups", "", "a command in the log")]
-    [InlineData("wpaxos", "", FromPeer)]
+    [InlineData("wpaxos", "", "a command in the log")]
+    [InlineData("m2paxos", "", FromPeer)]
     [InlineData("vpaxos", "", "")]
     public void A_replica_that_goes_back_later_stops_and_says_why(string algorithm, string settings, string found)
     {
