@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Paxi.Client.Members;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport;
 using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Actors.Hosting;
@@ -46,6 +47,7 @@ internal sealed class NodeQuestions(ActorSystem system, StartMarker? marker = nu
         }
         catch (AskTimeoutException)
         {
+            UnreadConnections.Watch(system, node);
             return Unreachable(node, await PortProbe.ConnectAsync(node).ConfigureAwait(false));
         }
     }

@@ -118,9 +118,8 @@ public sealed class AkkaTransport : ITransport, IClientTransport
             {
                 ClusterIds.Of(_system).Expect(address, _pin);
             }
-            else if (_system.Provider.DefaultAddress.HasGlobalScope && ClusterIds.Find(_system) is null)
+            else
             {
-                // Only Paxi's transport has cluster IDs, and it finds unread connections itself.
                 UnreadConnections.Watch(_system, address);
             }
 

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Links;
 using Paxi.Remoting.Transport.Framing;
 using Xunit;
@@ -71,7 +72,10 @@ public sealed class BrokenConnectionsTests
         await ReachAsync(caller, healthy);
         var closed = healthy.NextInboundAsync<DisassociatedEvent>();
 
-        await Task.WhenAll(RunAsync(true, true), RunAsync(true, false), RunAsync(false, true), RunAsync(false, false));
+        await Task.WhenAll(
+            RunAsync(true, true), RunAsync(true, false), RunAsync(false, true), RunAsync(false, false),
+            StartLateAsync(static (node, peer) => node.ListAsReplica(peer)),
+            StartLateAsync(static (node, peer) => _ = node.AskAsSeedAsync(peer)));
 
         Assert.False(closed.IsCompleted);
 
@@ -82,9 +86,18 @@ public sealed class BrokenConnectionsTests
             node.ListAsReplica(peer);
             await AbandonConnectionAsync(node, peer, hasDialled, isClosed);
         }
+
+        // An application's Akka.Cluster connects to the other nodes before its replica starts.
+        static async Task StartLateAsync(Action<Node, Node> start)
+        {
+            using var node = new Node(usesDotNetty: true);
+            using var peer = new Node(usesDotNetty: true);
+            await AbandonConnectionAsync(node, peer, hasDialled: true, isClosed: false, () => start(node, peer));
+        }
     }
 
-    private static async Task AbandonConnectionAsync(Node node, Node peer, bool hasDialled, bool isClosed)
+    private static async Task AbandonConnectionAsync(
+        Node node, Node peer, bool hasDialled, bool isClosed, Action? afterwards = null)
     {
         var (dialler, listener) = hasDialled ? (node, peer) : (peer, node);
         await ReachAsync(dialler, listener);
@@ -102,6 +115,7 @@ public sealed class BrokenConnectionsTests
             abandoned.Close();
         }
 
+        afterwards?.Invoke();
         await ReachAsync(peer, node);
         await ReachAsync(node, peer);
     }
@@ -160,6 +174,9 @@ public sealed class BrokenConnectionsTests
 
         public void ListAsReplica(Node other) =>
             _ = new AkkaTransport(_system, [new(new(1, 2), new("akka.tcp", "paxi", "127.0.0.1", other.Relay.Port))]);
+
+        public Task<SeedAnswer> AskAsSeedAsync(Node other) =>
+            new NodeQuestions(_system).AskAsync(new("akka.tcp", "paxi", "127.0.0.1", other.Relay.Port), null, default);
 
         /// <summary>Completes when Akka has switched to reading another inbound connection, or closed one.</summary>
         public Task NextInboundAsync<T>()

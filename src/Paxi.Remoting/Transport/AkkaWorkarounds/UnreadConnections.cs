@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Remote;
 using Paxi.Remoting.Transport.ActorPaths;
 using Paxi.Remoting.Transport.AkkaWorkarounds;
+using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Remoting.Transport;
 
@@ -20,11 +21,25 @@ internal sealed class UnreadConnections(ExtendedActorSystem system) : IExtension
     /// <summary>The number of the latest check of each replica. A new check replaces the running one.</summary>
     private readonly ConcurrentDictionary<Address, long> _checks = new();
 
-    /// <summary>Checks the connections with a replica until the system terminates.</summary>
-    public static void Watch(ActorSystem system, Address replica) =>
-        system.WithExtension<UnreadConnections, Provider>()._checks.TryAdd(replica, 0);
+    /// <summary>Checks the connections with a peer from now until the system terminates.</summary>
+    public static void Watch(ActorSystem system, Address peer)
+    {
+        // Only Paxi's transport has cluster IDs, and it finds unread connections itself.
+        var isRemote = ((ExtendedActorSystem)system).Provider.DefaultAddress.HasGlobalScope;
+        if (!isRemote || ClusterIds.Find(system) is not null)
+        {
+            return;
+        }
 
-    private void OnInbound(Address peer)
+        var connections = system.WithExtension<UnreadConnections, Provider>();
+        if (connections._checks.TryAdd(peer, 0))
+        {
+            // The application may have connected before, for example to join its Akka.Cluster.
+            connections.BeginCheck(peer);
+        }
+    }
+
+    private void BeginCheck(Address peer)
     {
         if (_checks.ContainsKey(peer) && WritersTo(peer) is [_, ..] writers)
         {
@@ -94,7 +109,7 @@ internal sealed class UnreadConnections(ExtendedActorSystem system) : IExtension
         {
             if (message is AssociationEvent { IsInbound: true } change)
             {
-                owner.OnInbound(change.RemoteAddress);
+                owner.BeginCheck(change.RemoteAddress);
             }
         }
     }
