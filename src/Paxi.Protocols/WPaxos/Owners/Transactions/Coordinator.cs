@@ -8,7 +8,6 @@ using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Owners.RouterState;
 using Paxi.Protocols.WPaxos.Owners.Routing;
 using Paxi.Protocols.WPaxos.Owners.Takeovers;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 using Paxi.Shared;
 using static Paxi.Protocols.WPaxos.Owners.Transactions.TransactionStep;
 
@@ -43,13 +42,9 @@ internal sealed class Coordinator(
     /// <summary>The limit for the objects that the running transactions have taken in parallel.</summary>
     private const int MaxParallelObjects = 1024;
     private const int MaxAttempts = 6;
-    private const int MaxDoublings = 5;
 
     /// <summary>The election timeouts for which an attempt may make no progress, and a transaction may wait.</summary>
     private const int ProgressTimeouts = 3;
-
-    /// <summary>The round trips from asking a replica to settle a transaction until its last object is free.</summary>
-    private const int RoundTrips = 6;
 
     /// <summary>The <see cref="Actors.Epochs.Epoch.Level"/> from which all replicas know shares with changes.</summary>
     private const int GroupLevel = 6;
@@ -57,9 +52,7 @@ internal sealed class Coordinator(
     private readonly TransactionQueue _queue = new();
     private readonly TransactionRoutes _routing = new(router, owners, routes, moves);
     private readonly SortedDictionary<long, Transaction> _running = [];
-
-    /// <summary>The failed attempts that wait for a retry, with at most one settlement for each tied object.</summary>
-    private readonly List<Transaction> _backingOff = [];
+    private readonly BackOffs _backOffs = new(router);
 
     /// <summary>
     /// The commands of the client transactions that wait, run or back off. A client's retry in the meantime would only
@@ -78,7 +71,7 @@ internal sealed class Coordinator(
     public int Count => _running.Count + _queue.Count;
 
     /// <summary>Whether no transaction is under way or waits for another attempt.</summary>
-    public bool IsIdle => Count == 0 && _backingOff.Count == 0;
+    public bool IsIdle => Count == 0 && _backOffs.IsEmpty;
 
     public long Committed { get; private set; }
 
@@ -120,7 +113,7 @@ internal sealed class Coordinator(
                 }
 
                 return true;
-            case Retry retry:
+            case BackOffs.Retry retry:
                 OnRetry(retry.Transaction);
                 return true;
             default:
@@ -512,7 +505,7 @@ internal sealed class Coordinator(
     {
         if (transaction is Settlement)
         {
-            EndBackOffs(transaction.Id);
+            _backOffs.OnSettled(transaction.Id);
         }
 
         if (isCommitted)
@@ -543,7 +536,7 @@ internal sealed class Coordinator(
     /// <param name="found">The object that was found tied.</param>
     private void Settle(ObjectKey found, Share tie, int failures)
     {
-        if (_running.Values.Concat(_backingOff.OfType<Settlement>())
+        if (_running.Values.Concat(_backOffs.Settlements)
             .Any(other => other.Id == tie.Id && other.Objects.Contains(found)))
         {
             return;
@@ -559,7 +552,7 @@ internal sealed class Coordinator(
         if (failures < attempts && resolver != router.Self)
         {
             router.Replica.Links.Send(resolver, new Handover(router.Self, key, owners.Table[key].Ballot));
-            RetryLater(settlement);
+            _backOffs.Add(settlement);
         }
         else if (mayReserve)
         {
@@ -568,7 +561,7 @@ internal sealed class Coordinator(
         }
         else
         {
-            RetryLater(settlement);
+            _backOffs.Add(settlement);
         }
     }
 
@@ -623,13 +616,12 @@ internal sealed class Coordinator(
     /// </summary>
     private void SettleIfStillTied(TieKnown known)
     {
-        if (_backingOff.Find(other => other is Settlement { Step: Rechecking } waiting && waiting.Found == known.Object)
-            is not { } settlement)
+        if (_backOffs.FindRechecking(known.Object) is not { } settlement)
         {
             return;
         }
 
-        _backingOff.Remove(settlement);
+        _backOffs.Remove(settlement);
         if (known.Tie is { } tie && tie.Id == settlement.Id)
         {
             Settle(known.Object, tie, settlement.Failures + 1);
@@ -762,11 +754,11 @@ internal sealed class Coordinator(
         End(transaction);
         if (transaction is not ClientTransaction client)
         {
-            RetryLater(transaction);
+            _backOffs.Add(transaction);
             return;
         }
 
-        var hasRoom = _backingOff.Sum(static one => (one as ClientTransaction)?.Requests.Length ?? 1) < MaxTransactions;
+        var hasRoom = _backOffs.Count < MaxTransactions;
         var mayRetry = client.Requests.ToLookup(one => hasRoom && client.Step is Reserving or Reading or PlacingHolds
             && one.Failures + 1 < MaxAttempts && router.Now - one.Since < router.Options.MaxWait);
         foreach (var dropped in mayRetry[false])
@@ -778,32 +770,7 @@ internal sealed class Coordinator(
         if (client.Requests.Length > 0)
         {
             _commands.UnionWith(client.Requests.Select(static one => one.Command));
-            RetryLater(client);
-        }
-    }
-
-    /// <summary>
-    /// The replica that took the objects needs them for several round trips. With a shorter backoff, two replicas would
-    /// steal them from each other forever.
-    /// </summary>
-    private void RetryLater(Transaction transaction)
-    {
-        _backingOff.Add(transaction);
-        var meanwhile = RoundTrips * router.Neighbours.MaxRoundTrip;
-        var longest = Neighbours.MaxBackOff(
-            Math.Min(transaction.Failures + 1, MaxDoublings), router.Options.HeartbeatInterval, meanwhile);
-        var retry = new Retry(transaction);
-        router.Timers.StartSingleTimer(retry, retry, meanwhile
-            + TimeSpan.FromTicks(TimeSpan.TicksPerMillisecond + router.Random.NextInt64(longest.Ticks)));
-    }
-
-    /// <summary>The transactions that found an object tied have no more reason to wait once it is released.</summary>
-    private void EndBackOffs(TransactionId? settled)
-    {
-        foreach (var client in _backingOff.OfType<ClientTransaction>().Where(client => client.BlockedBy == settled))
-        {
-            var retry = new Retry(client);
-            router.Timers.StartSingleTimer(retry, retry, TimeSpan.Zero);
+            _backOffs.Add(client);
         }
     }
 
@@ -811,7 +778,7 @@ internal sealed class Coordinator(
     {
         if (transaction is ClientTransaction client)
         {
-            _backingOff.Remove(client);
+            _backOffs.Remove(client);
             foreach (var request in client.Requests)
             {
                 _commands.Remove(request.Command);
@@ -824,7 +791,4 @@ internal sealed class Coordinator(
             router.Tell(WPaxosRoles.Learner, new TieQuery(settlement.Found, 0));
         }
     }
-
-    /// <summary>The backoff after a failed attempt is over.</summary>
-    private sealed record Retry(Transaction Transaction) : INoSerializationVerificationNeeded;
 }

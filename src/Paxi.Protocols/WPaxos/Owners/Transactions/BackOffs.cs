@@ -1,0 +1,63 @@
+using Akka.Actor;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos.Owners.Topology;
+
+namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+
+/// <summary>The failed attempts that wait for a retry, with at most one settlement for each tied object.</summary>
+internal sealed class BackOffs(RouterContext router)
+{
+    private const int MaxDoublings = 5;
+
+    /// <summary>The round trips from asking a replica to settle a transaction until its last object is free.</summary>
+    private const int RoundTrips = 6;
+
+    private readonly List<Transaction> _waiting = [];
+
+    public bool IsEmpty => _waiting.Count == 0;
+
+    /// <summary>The number of settlements and of clients' transactions.</summary>
+    public int Count => _waiting.Sum(static one => (one as ClientTransaction)?.Requests.Length ?? 1);
+
+    public IEnumerable<Settlement> Settlements => _waiting.OfType<Settlement>();
+
+    /// <summary>
+    /// The replica that took the objects needs them for several round trips. With a shorter backoff, two replicas would
+    /// steal them from each other forever.
+    /// </summary>
+    public void Add(Transaction transaction)
+    {
+        _waiting.Add(transaction);
+        var meanwhile = RoundTrips * router.Neighbours.MaxRoundTrip;
+        var longest = Neighbours.MaxBackOff(
+            Math.Min(transaction.Failures + 1, MaxDoublings), router.Options.HeartbeatInterval, meanwhile);
+        EndAfter(transaction, meanwhile
+            + TimeSpan.FromTicks(TimeSpan.TicksPerMillisecond + router.Random.NextInt64(longest.Ticks)));
+    }
+
+    public void Remove(Transaction transaction) => _waiting.Remove(transaction);
+
+    /// <summary>The transactions that found an object tied have no more reason to wait once it is released.</summary>
+    public void OnSettled(TransactionId? settled)
+    {
+        foreach (var client in _waiting.OfType<ClientTransaction>().Where(client => client.BlockedBy == settled))
+        {
+            EndAfter(client, TimeSpan.Zero);
+        }
+    }
+
+    /// <summary>The settlement that has asked the learner whether this object is still tied; null if none.</summary>
+    public Settlement? FindRechecking(ObjectKey key) =>
+        Settlements.FirstOrDefault(one => one.Step is TransactionStep.Rechecking && one.Found == key);
+
+    private void EndAfter(Transaction transaction, TimeSpan delay)
+    {
+        var retry = new Retry(transaction);
+        router.Timers.StartSingleTimer(retry, retry, delay);
+    }
+
+    /// <summary>The backoff after a failed attempt is over. The attempt stays here until it is removed.</summary>
+    internal sealed record Retry(Transaction Transaction) : INoSerializationVerificationNeeded;
+}
