@@ -72,7 +72,8 @@ internal static class VersusEtcdCommand
         var coldClients = BenchOptions.Integer(
             "--cold-clients", "cold: the number of clients in both measurements", 64, 1, MaxClients);
         var lightRate = BenchOptions.Integer("--light-rate", "light: writes per second", 20, 1, 1000);
-        var lightSeconds = BenchOptions.Real("--light-seconds", "light: the duration of the load", 60, 0.1, 3600);
+        var lightSeconds = BenchOptions.Real(
+            "--light-seconds", "light: the duration of each of the load's two periods", 60, 0.1, 3600);
         var idleSeconds = BenchOptions.Real(
             "--idle-seconds", "light: the duration of the idle measurement after the load", 20, 0.1, 3600);
         var afterOutage = BenchOptions.Real(

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Paxi.Bench.Cli;
 using Paxi.Bench.Processes;
@@ -64,9 +65,35 @@ public sealed class VersusEtcdTests
         var report = await RunAsync(["--paxi", build, .. Options.Split(' ')]);
         var light = Finding(report, "light");
         Assert.Equal(20, light.GetProperty("writes").GetInt64());
+        Assert.Equal(20, light.GetProperty("second_period").GetProperty("writes").GetInt64());
         Assert.True(light.GetProperty("idle_resident_mib").GetProperty("median").GetDouble() > 0);
         Assert.StartsWith(
             $"{build}, paxi ", report.GetProperty("servers").GetProperty("paxi").GetString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0, 0, true)]
+    [InlineData(1, 0, false)]
+    [InlineData(0, 1, false)]
+    public void A_light_load_reports_each_period_and_fails_with_either(int failedFirst, int failedSecond, bool isSound)
+    {
+        var turn = new LightPart.Turn(
+            First: new(Writes: 1200, failedFirst, Latency: (2, 8, 30), new(CpuPercent: 11, 170, null)),
+            Second: new(Writes: 1200, failedSecond, Latency: (1, 3, 9), new(CpuPercent: 4, 180, null)),
+            Idle: new(CpuPercent: 0.5, ResidentMib: 190, null));
+        var output = new StringWriter { NewLine = "\n" };
+
+        var found = LightPart.Report("paxi", [turn], output);
+
+        Assert.Equal(
+            [
+                $"paxi first 2.00 8.0 30.0 {failedFirst} 11.0",
+                $"paxi second 1.00 3.0 9.0 {failedSecond} 4.0 0.50 190",
+            ],
+            output.ToString().TrimEnd().Split('\n').Select(WithoutRanges));
+        Assert.Equal(isSound, found.IsSound);
+
+        static string WithoutRanges(string row) => Regex.Replace(row, @"( +|\(.*?\))+", " ").Trim();
     }
 
     [ExtendedTheory]
