@@ -96,7 +96,7 @@ public sealed partial class ManualTests
         select ($"{Name(page)}:{line}", block.Groups["code"].Value)
     ).ToArray();
 
-    private static IEnumerable<(string Page, string File, string Anchor)> LinksOf(string page) =>
+    internal static IEnumerable<(string Page, string File, string Anchor)> LinksOf(string page) =>
         from link in Link().Matches(InlineCode().Replace(ProseOf(page), ""))
         let path = link.Groups["path"].Value
         select (page, path.Length == 0 ? page : Path.GetFullPath(path, Path.GetDirectoryName(page)!), link.Groups["anchor"].Value);
