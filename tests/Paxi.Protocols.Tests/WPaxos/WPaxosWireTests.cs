@@ -44,6 +44,13 @@ public sealed class WPaxosWireTests : IDisposable
         Samples().Select(static message => message.GetType().Name).Distinct().Order(StringComparer.Ordinal));
 
     [Fact]
+    public void The_table_of_tags_lists_the_registered_messages_in_ascending_order() => Assert.Equal(
+        s_registry.Types.Where(static entry => entry.Type.Namespace == typeof(WPaxosTags).Namespace)
+            .OrderBy(static entry => entry.Tag).Select(static entry => (entry.Type.Name, entry.Tag)),
+        typeof(WPaxosTags).GetFields().OrderBy(static tag => tag.MetadataToken)
+            .Select(static tag => (tag.Name, (byte)tag.GetRawConstantValue()!)));
+
+    [Fact]
     public void Every_message_comes_back_as_it_was()
     {
         foreach (var message in Samples())

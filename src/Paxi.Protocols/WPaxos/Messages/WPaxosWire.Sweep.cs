@@ -14,31 +14,31 @@ internal static partial class WPaxosWire
 
     public static void RegisterSweep(WireRegistry registry)
     {
-        registry.Register<SweepStep>(FirstTag + 33, WPaxosRoles.Sweeper, WriteSweepStep, ReadSweepStep);
-        registry.Register<SweepAnswer>(FirstTag + 34, WPaxosRoles.Sweeper,
+        registry.Register<SweepStep>(WPaxosTags.SweepStep, WPaxosRoles.Sweeper, WriteSweepStep, ReadSweepStep);
+        registry.Register<SweepAnswer>(WPaxosTags.SweepAnswer, WPaxosRoles.Sweeper,
             static (message, writer) => WriteStep(message.Sweep, message.Number, message.Staying, writer),
             static (ref reader, from) =>
                 new(from, reader.UInt64(), ReadIndex(ref reader), ReadList(ref reader, 1, ReadIndex)));
-        registry.Register<SweepCancelled>(FirstTag + 35, WPaxosRoles.Sweeper,
+        registry.Register<SweepCancelled>(WPaxosTags.SweepCancelled, WPaxosRoles.Sweeper,
             static (message, writer) =>
             {
                 writer.UInt64(message.Sweep);
                 writer.UInt64(message.Silent.Bits);
             },
             static (ref reader, from) => new(from, reader.UInt64(), new VoteSet(reader.UInt64())));
-        registry.Register<ErasedSessionsRequest>(FirstTag + 36, WPaxosRoles.Sweeper,
+        registry.Register<ErasedSessionsRequest>(WPaxosTags.ErasedSessionsRequest, WPaxosRoles.Sweeper,
             static (_, _) => { }, static (ref _, from) => new(from));
-        registry.Register<ErasedSessionsKnown>(FirstTag + 37, WPaxosRoles.Sweeper,
+        registry.Register<ErasedSessionsKnown>(WPaxosTags.ErasedSessionsKnown, WPaxosRoles.Sweeper,
             static (message, writer) => message.Sessions.Write(writer),
             static (ref reader, from) => new(from, ErasedSessions.Read(ref reader)));
-        registry.Register<PartialStep>(FirstTag + 42, WPaxosRoles.Sweeper,
+        registry.Register<PartialStep>(WPaxosTags.PartialStep, WPaxosRoles.Sweeper,
             static (message, writer) =>
             {
                 WriteSweepStep(message.Step, writer);
                 writer.UInt64(message.Absent.Bits);
             },
             static (ref reader, from) => new(ReadSweepStep(ref reader, from), new VoteSet(reader.UInt64())));
-        registry.Register<SweepRefused>(FirstTag + 43, WPaxosRoles.Sweeper,
+        registry.Register<SweepRefused>(WPaxosTags.SweepRefused, WPaxosRoles.Sweeper,
             static (message, writer) =>
             {
                 writer.UInt64(message.Sweep);
@@ -46,10 +46,10 @@ internal static partial class WPaxosWire
             },
             static (ref reader, from) =>
                 new(from, reader.UInt64(), reader.Bool() ? SweepObjection.Veto : SweepObjection.CatchingUp));
-        registry.Register<SweepsApplied>(FirstTag + 44, WPaxosRoles.Sweeper,
+        registry.Register<SweepsApplied>(WPaxosTags.SweepsApplied, WPaxosRoles.Sweeper,
             static (message, writer) => writer.UInt64(message.Voters.Bits),
             static (ref reader, from) => new(from, new VoteSet(reader.UInt64())));
-        registry.Register<RetiringStep>(FirstTag + 48, WPaxosRoles.Sweeper,
+        registry.Register<RetiringStep>(WPaxosTags.RetiringStep, WPaxosRoles.Sweeper,
             static (message, writer) =>
             {
                 WriteSweepStep(message.Step, writer);

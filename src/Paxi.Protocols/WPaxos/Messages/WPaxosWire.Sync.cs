@@ -8,22 +8,24 @@ internal static partial class WPaxosWire
 {
     private static void RegisterSync(WireRegistry registry)
     {
-        registry.Register<HoldingsRequest>(FirstTag + 20, WPaxosRoles.Acceptor, static (message, writer) =>
+        registry.Register<HoldingsRequest>(WPaxosTags.HoldingsRequest, WPaxosRoles.Acceptor, static (message, writer) =>
         {
             writer.VarInt(message.Round);
             writer.VarInt(message.Index);
             writer.VarInt(message.After);
         }, static (ref reader, from) => new(from, reader.VarInt(), reader.VarInt(), reader.VarInt()));
-        registry.Register(FirstTag + 21, WPaxosRoles.Sync, WriteHoldings, ReadHoldings);
-        registry.Register<CopyAdvanced>(FirstTag + 39, WPaxosRoles.Sync,
+        registry.Register(WPaxosTags.Holdings, WPaxosRoles.Sync, WriteHoldings, ReadHoldings);
+        registry.Register<CopyAdvanced>(WPaxosTags.CopyAdvanced, WPaxosRoles.Sync,
             static (message, writer) => writer.VarInt(message.Round),
             static (ref reader, from) => new(from, reader.VarInt()));
-        registry.Register<BulkStateRequest>(FirstTag + 40, WPaxosRoles.Learner, static (message, writer) =>
-        {
-            writer.VarInt(message.Number);
-            WritePlaces(message.Places, writer);
-        }, static (ref reader, from) => new(from, reader.VarInt(), ReadPlaces(ref reader)));
-        registry.Register(FirstTag + 41, WPaxosRoles.Learner, WriteBulkStates, ReadBulkStates);
+        registry.Register<BulkStateRequest>(WPaxosTags.BulkStateRequest, WPaxosRoles.Learner,
+            static (message, writer) =>
+            {
+                writer.VarInt(message.Number);
+                WritePlaces(message.Places, writer);
+            },
+            static (ref reader, from) => new(from, reader.VarInt(), ReadPlaces(ref reader)));
+        registry.Register(WPaxosTags.BulkStates, WPaxosRoles.Learner, WriteBulkStates, ReadBulkStates);
     }
 
     private static void WriteBulkStates(BulkStates message, WireWriter writer)

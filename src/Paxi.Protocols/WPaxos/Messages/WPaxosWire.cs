@@ -5,8 +5,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos.Messages;
 
 /// <summary>
-/// The wire format of the messages: each one's tag, receiving role, writer and reader. The sender is omitted, because
-/// the envelope has it.
+/// The wire format of the messages: each one's receiving role, writer and reader. The tags are in
+/// <see cref="WPaxosTags"/>. The sender is omitted, because the envelope has it.
 /// </summary>
 internal static partial class WPaxosWire
 {
@@ -18,8 +18,6 @@ internal static partial class WPaxosWire
     /// The rest of a frame is reserved for the other fields of a message and the network headers.
     /// </summary>
     public const int MaxPartBytes = SystemConfiguration.MaxFrameBytes - (16 << 10);
-
-    private const byte FirstTag = 64;
 
     /// <summary>The minimum size of a place, whose object has an empty name.</summary>
     private const int MinPlaceBytes = 10;
@@ -39,11 +37,11 @@ internal static partial class WPaxosWire
 
     private static void RegisterPhase1(WireRegistry registry)
     {
-        registry.Register<Prepare>(FirstTag, WPaxosRoles.Acceptor,
+        registry.Register<Prepare>(WPaxosTags.Prepare, WPaxosRoles.Acceptor,
             static (message, writer) =>
                 WritePlace(new Place(message.Object, message.Ballot, message.FirstSlot), writer),
             static (ref reader, from) => new(from, ReadObject(ref reader), reader.Ballot(), reader.VarInt()));
-        registry.Register<Promise>(FirstTag + 1, WPaxosRoles.Owners, static (message, writer) =>
+        registry.Register<Promise>(WPaxosTags.Promise, WPaxosRoles.Owners, static (message, writer) =>
         {
             WritePlace(new Place(message.Object, message.Ballot, message.FirstSlot), writer);
             writer.Bool(message.IsLast);
@@ -59,13 +57,13 @@ internal static partial class WPaxosWire
         {
             Holders = reader.End ? default : new LeaseHolders(new VoteSet(reader.UInt64())),
         });
-        registry.Register<Reject>(FirstTag + 2, WPaxosRoles.Owners, static (message, writer) =>
+        registry.Register<Reject>(WPaxosTags.Reject, WPaxosRoles.Owners, static (message, writer) =>
         {
             WriteObject(message.Object, writer);
             writer.Ballot(message.Ballot);
             writer.Ballot(message.Promised);
         }, static (ref reader, from) => new(from, ReadObject(ref reader), reader.Ballot(), reader.Ballot()));
-        registry.Register<Claims>(FirstTag + 52, WPaxosRoles.Owners, static (message, writer) =>
+        registry.Register<Claims>(WPaxosTags.Claims, WPaxosRoles.Owners, static (message, writer) =>
         {
             WriteList(message.RoundTripMilliseconds, writer, static (time, writer) => writer.UInt32(time));
             WriteList(message.Objects, writer, static (hash, writer) => writer.UInt64(hash));
@@ -73,7 +71,7 @@ internal static partial class WPaxosWire
             from,
             ReadList(ref reader, sizeof(uint), static (ref reader) => reader.UInt32()),
             ReadList(ref reader, sizeof(ulong), static (ref reader) => reader.UInt64())));
-        registry.Register<Handover>(FirstTag + 13, WPaxosRoles.Owners, static (message, writer) =>
+        registry.Register<Handover>(WPaxosTags.Handover, WPaxosRoles.Owners, static (message, writer) =>
         {
             WriteObject(message.Object, writer);
             writer.Ballot(message.Ballot);
@@ -82,7 +80,7 @@ internal static partial class WPaxosWire
 
     private static void RegisterPhase2(WireRegistry registry)
     {
-        registry.Register<Accepts>(FirstTag + 3, WPaxosRoles.Acceptor, static (message, writer) =>
+        registry.Register<Accepts>(WPaxosTags.Accepts, WPaxosRoles.Acceptor, static (message, writer) =>
         {
             writer.UInt64(message.Start);
             writer.VarInt(message.Round);
@@ -90,29 +88,29 @@ internal static partial class WPaxosWire
             WritePlaces(message.Decided, writer);
         }, static (ref reader, from) =>
             new(from, reader.UInt64(), reader.VarInt(), ReadProposals(ref reader), ReadPlaces(ref reader)));
-        registry.Register<Accepted>(FirstTag + 4, WPaxosRoles.Owners,
+        registry.Register<Accepted>(WPaxosTags.Accepted, WPaxosRoles.Owners,
             static (message, writer) => WriteAnswer(message.Start, message.Round, message.Refused, writer),
             static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadRefused(ref reader)));
-        registry.Register<DecidedUpTo>(FirstTag + 5, WPaxosRoles.Acceptor,
+        registry.Register<DecidedUpTo>(WPaxosTags.DecidedUpTo, WPaxosRoles.Acceptor,
             static (message, writer) => WritePlaces(message.Places, writer),
             static (ref reader, from) => new(from, ReadPlaces(ref reader)));
-        registry.Register<Decided>(FirstTag + 6, WPaxosRoles.Acceptor,
+        registry.Register<Decided>(WPaxosTags.Decided, WPaxosRoles.Acceptor,
             static (message, writer) => WriteProposals(message.Proposals, writer),
             static (ref reader, from) => new(from, ReadProposals(ref reader)));
-        registry.Register<Confirm>(FirstTag + 14, WPaxosRoles.Acceptor, static (message, writer) =>
+        registry.Register<Confirm>(WPaxosTags.Confirm, WPaxosRoles.Acceptor, static (message, writer) =>
         {
             writer.UInt64(message.Start);
             writer.VarInt(message.Round);
             WritePlaces(message.Places, writer);
         }, static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadPlaces(ref reader)));
-        registry.Register<Confirmed>(FirstTag + 15, WPaxosRoles.Owners,
+        registry.Register<Confirmed>(WPaxosTags.Confirmed, WPaxosRoles.Owners,
             static (message, writer) => WriteAnswer(message.Start, message.Round, message.Refused, writer),
             static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadRefused(ref reader)));
     }
 
     private static void RegisterLeases(WireRegistry registry)
     {
-        registry.Register<Renew>(FirstTag + 25, WPaxosRoles.Acceptor, static (message, writer) =>
+        registry.Register<Renew>(WPaxosTags.Renew, WPaxosRoles.Acceptor, static (message, writer) =>
         {
             writer.UInt64(message.Start);
             writer.VarInt(message.SentAt.Ticks);
@@ -120,7 +118,7 @@ internal static partial class WPaxosWire
             writer.VarInt(message.Cursor);
         }, static (ref reader, from) =>
             new(from, reader.UInt64(), TimeSpan.FromTicks(reader.VarInt()), reader.UInt64(), reader.VarInt()));
-        registry.Register<Renewed>(FirstTag + 26, WPaxosRoles.Owners, static (message, writer) =>
+        registry.Register<Renewed>(WPaxosTags.Renewed, WPaxosRoles.Owners, static (message, writer) =>
         {
             writer.UInt64(message.Start);
             writer.VarInt(message.SentAt.Ticks);
@@ -129,54 +127,54 @@ internal static partial class WPaxosWire
             WritePlaces(message.Lost, writer);
         }, static (ref reader, from) => new(from, reader.UInt64(), TimeSpan.FromTicks(reader.VarInt()),
             reader.UInt64(), reader.VarInt(), ReadPlaces(ref reader)));
-        registry.Register<ReleaseLease>(FirstTag + 27, WPaxosRoles.Acceptor,
+        registry.Register<ReleaseLease>(WPaxosTags.ReleaseLease, WPaxosRoles.Acceptor,
             static (message, writer) => writer.UInt64(message.Start),
             static (ref reader, from) => new(from, reader.UInt64()));
     }
 
     private static void RegisterCatchingUp(WireRegistry registry)
     {
-        registry.Register<StateRequest>(FirstTag + 7, WPaxosRoles.Learner,
+        registry.Register<StateRequest>(WPaxosTags.StateRequest, WPaxosRoles.Learner,
             static (message, writer) => WritePlaces(message.Places, writer),
             static (ref reader, from) => new(from, ReadPlaces(ref reader)));
-        registry.Register(FirstTag + 8, WPaxosRoles.Learner, WriteState, ReadState);
-        registry.Register<Beat>(FirstTag + 9, WPaxosRoles.Peers, static (message, writer) =>
+        registry.Register(WPaxosTags.ObjectState, WPaxosRoles.Learner, WriteState, ReadState);
+        registry.Register<Beat>(WPaxosTags.Beat, WPaxosRoles.Peers, static (message, writer) =>
         {
             writer.VarInt(message.Objects);
             writer.UInt64(message.Digest);
         }, static (ref reader, from) => new(from, reader.VarInt(), reader.UInt64()));
-        registry.Register<NoQuorum>(FirstTag + 22, WPaxosRoles.Peers,
+        registry.Register<NoQuorum>(WPaxosTags.NoQuorum, WPaxosRoles.Peers,
             static (message, writer) => writer.Bool(message.HearsYou),
             static (ref reader, from) => new(from, reader.Bool()));
-        registry.Register<PartialBeat>(FirstTag + 24, WPaxosRoles.Peers, static (message, writer) =>
+        registry.Register<PartialBeat>(WPaxosTags.PartialBeat, WPaxosRoles.Peers, static (message, writer) =>
         {
             writer.VarInt(message.Beat.Objects);
             writer.UInt64(message.Beat.Digest);
             writer.UInt64(message.Reached.Bits);
         }, static (ref reader, from) => new(new(from, reader.VarInt(), reader.UInt64()), new(reader.UInt64())));
-        registry.Register<BeatDeferred>(FirstTag + 38, WPaxosRoles.Peers,
+        registry.Register<BeatDeferred>(WPaxosTags.BeatDeferred, WPaxosRoles.Peers,
             static (message, writer) => writer.UInt32(message.Milliseconds),
             static (ref reader, from) => new(from, reader.UInt32()));
-        registry.Register<StatePart>(FirstTag + 53, WPaxosRoles.Learner, static (message, writer) =>
+        registry.Register<StatePart>(WPaxosTags.StatePart, WPaxosRoles.Learner, static (message, writer) =>
         {
             WritePlace(message.Place, writer);
             writer.Bool(message.IsTie);
             writer.Bytes(message.Bytes.Span);
         }, static (ref reader, from) => new(from, ReadPlace(ref reader), reader.Bool(), reader.Bytes()));
-        registry.Register<Demand>(FirstTag + 23, WPaxosRoles.Owners,
+        registry.Register<Demand>(WPaxosTags.Demand, WPaxosRoles.Owners,
             static (message, writer) => writer.UInt32(message.PerSecond),
             static (ref reader, from) => new(from, reader.UInt32()));
-        registry.Register<TableRequest>(FirstTag + 10, WPaxosRoles.Learner, static (message, writer) =>
+        registry.Register<TableRequest>(WPaxosTags.TableRequest, WPaxosRoles.Learner, static (message, writer) =>
         {
             writer.VarInt(message.Bucket + 1);
             WriteObject(message.After, writer);
         }, static (ref reader, from) => new(from, Number(ref reader, Buckets) - 1, ReadObject(ref reader)));
-        registry.Register<TableDigests>(FirstTag + 11, WPaxosRoles.Learner,
+        registry.Register<TableDigests>(WPaxosTags.TableDigests, WPaxosRoles.Learner,
             static (message, writer) =>
                 WriteList(message.Buckets, writer, static (digest, writer) => writer.UInt64(digest)),
             static (ref reader, from) =>
                 new(from, ReadList(ref reader, sizeof(ulong), static (ref reader) => reader.UInt64())));
-        registry.Register<TableEntries>(FirstTag + 12, WPaxosRoles.Learner, static (message, writer) =>
+        registry.Register<TableEntries>(WPaxosTags.TableEntries, WPaxosRoles.Learner, static (message, writer) =>
         {
             writer.VarInt(message.Bucket);
             writer.Bool(message.IsLast);
@@ -187,7 +185,7 @@ internal static partial class WPaxosWire
 
     private static void RegisterRepair(WireRegistry registry)
     {
-        registry.Register<Announced>(FirstTag + 30, WPaxosRoles.Acceptor, static (message, writer) =>
+        registry.Register<Announced>(WPaxosTags.Announced, WPaxosRoles.Acceptor, static (message, writer) =>
         {
             writer.UInt64(message.Start);
             writer.VarInt(message.Round);
@@ -196,14 +194,14 @@ internal static partial class WPaxosWire
             writer.Bool(message.HasSettled);
         }, static (ref reader, from) =>
             new(from, reader.UInt64(), reader.VarInt(), reader.UInt64(), reader.Bool(), reader.Bool()));
-        registry.Register<RecentRequest>(FirstTag + 31, WPaxosRoles.Learner, static (message, writer) =>
+        registry.Register<RecentRequest>(WPaxosTags.RecentRequest, WPaxosRoles.Learner, static (message, writer) =>
         {
             writer.VarInt(message.Number);
             writer.UInt64(message.Owners.Bits);
             writer.VarInt(message.Milliseconds);
         }, static (ref reader, from) =>
             new(from, reader.VarInt(), new VoteSet(reader.UInt64()), Number(ref reader, int.MaxValue)));
-        registry.Register<RecentSlots>(FirstTag + 32, WPaxosRoles.Peers, static (message, writer) =>
+        registry.Register<RecentSlots>(WPaxosTags.RecentSlots, WPaxosRoles.Peers, static (message, writer) =>
         {
             writer.VarInt(message.Number);
             writer.Bool(message.IsComplete);
