@@ -56,14 +56,19 @@ internal static class GrowingCommands
         }
     }
 
-    private static Growth OfStore(ReadOnlyMemory<byte> command, bool hasTotalOrder) =>
-        StoreBodies.InnerCodeOf(command.Span) switch
+    private static Growth OfStore(ReadOnlyMemory<byte> command, bool hasTotalOrder)
+    {
+        var code = StoreBodies.InnerCodeOf(command.Span);
+        if (code == StoreCode.None && StoreBodies.IsLarge(command.Span))
         {
-            StoreCode.Put or StoreCode.RestoreEntries => Growth.Data,
-            StoreCode.None when StoreBodies.IsLarge(command.Span) => OfPlain(command.Span),
-            StoreCode.Conditional or StoreCode.GrantLease => Of(StoreCommandReader.Read(command), null, hasTotalOrder),
-            _ => Growth.None,
-        };
+            return OfPlain(command.Span);
+        }
+
+        var info = StoreCommandTable.Of(code);
+        return info.Growth == StoreGrowth.Varies ? Of(StoreCommandReader.Read(command), null, hasTotalOrder) : Of(info);
+    }
+
+    private static Growth Of(StoreCommandInfo info) => info.Growth == StoreGrowth.None ? Growth.None : Growth.Data;
 
     /// <param name="holds">The conditions that hold in the command's branch; null outside a transaction.</param>
     private static Growth Of(
@@ -76,11 +81,10 @@ internal static class GrowingCommands
                 put.Lease != 0 || LockWrites.ReplacesRecord(put, holds) || LockWrites.IsAkkaLease(put.Key)
                     ? Growth.Lock
                     : Growth.PermanentKey,
-            Put => Growth.Data,
             Conditional branches => (Growth)Math.Max(
                 (int)OfBranch(branches.Then, branches.When, hasTotalOrder),
                 (int)OfBranch(branches.Else, [], hasTotalOrder)),
-            _ => Growth.None,
+            _ => Of(StoreCommandTable.Of(command)),
         };
 
     /// <summary>A branch with several writes counts as data, because a lock writes one key at a time.</summary>

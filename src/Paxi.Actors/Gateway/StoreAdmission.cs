@@ -264,6 +264,13 @@ internal sealed class StoreAdmission(
 
     private FeatureLevel LevelNeededBy(StoreCode code, ReadOnlySpan<byte> command)
     {
+        var (own, ofUse) = (StoreCommandTable.Of(code).Level, LevelOfUse(code, command));
+        return own > ofUse ? own : ofUse;
+    }
+
+    /// <summary>The level that the command needs for its scope or on this protocol, beside that of its code.</summary>
+    private FeatureLevel LevelOfUse(StoreCode code, ReadOnlySpan<byte> command)
+    {
         if (IsKeyRetention(code))
         {
             return FeatureLevel.WriteLimits;
@@ -274,7 +281,7 @@ internal sealed class StoreAdmission(
             return FeatureLevel.LeaseScopes;
         }
 
-        return _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command) ? FeatureLevel.PerKey : StoreBodies.LevelOf(code);
+        return _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command) ? FeatureLevel.PerKey : FeatureLevel.Plain;
     }
 
     /// <summary>The reason why every gateway refuses the command permanently; null if there is none.</summary>
@@ -288,7 +295,7 @@ internal sealed class StoreAdmission(
         // A command without the request wrapper was admitted by another gateway, or is that gateway's own.
         var isRequest = StoreRequest.IsOne(body.Span);
         var command = (isRequest ? StoreRequest.CommandOf(body) : body).Span;
-        if (isRequest ? !StoreBodies.IsOfClients(StoreBodies.CodeOf(command)) : batch.Hops == 0)
+        if (isRequest ? !StoreCommandTable.Of(StoreBodies.CodeOf(command)).IsOfClients : batch.Hops == 0)
         {
             return Encoding.UTF8.GetBytes(StoreRefusals.Unknown((StoreCode)command[0]).Message);
         }

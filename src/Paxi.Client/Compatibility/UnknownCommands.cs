@@ -17,7 +17,8 @@ internal static class UnknownCommands
         || RefusesEncoding(refusal);
 
     private static bool RefusesLaterCommand(Command? command, ReadOnlySpan<byte> refusal) =>
-        command is GetRetention or SetRetention or BumpRevision or ScanKeys or RestoreEntries
+        command is StoreCommand store
+        && StoreCommandTable.Of(store) is { IsOfClients: true, Level: > FeatureLevel.Revisions }
         && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal));
 
     private static bool RefusesEncoding(ReadOnlySpan<byte> refusal) =>

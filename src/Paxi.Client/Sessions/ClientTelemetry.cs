@@ -5,8 +5,8 @@ using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Clients;
 
-// The attributes are db.system.name (paxi), db.operation.name (get, set, delete, cas, txn, history or invoke) and
-// error.type (failed or unknown).
+// The attributes are db.system.name (paxi), db.operation.name (get, set, delete, cas, txn, history, watch, invoke, or a
+// name from StoreCommandTable) and error.type (failed or unknown).
 
 /// <summary>
 /// Records a span and a duration for each command of a <see cref="PaxiClient"/>, following OpenTelemetry's conventions
@@ -67,23 +67,10 @@ public static class ClientTelemetry
         Set or SetAfter => "set",
         Delete or DeleteAfter => "delete",
         CompareAndSet => "cas",
-        Transact or Conditional => "txn",
+        Transact => "txn",
         GetHistory => "history",
-        Scan => "scan",
-        Put => "put",
-        DeleteRange => "delete_range",
-        Compact => "compact",
         ReadChanges read when WatchHold.ChannelOf(read) is not null => "watch",
-        ReadChanges => "changes",
-        GrantLease => "lease_grant",
-        RenewLeases => "lease_renew",
-        RevokeLease => "lease_revoke",
-        GetLease => "lease_get",
-        ListLeases => "lease_list",
-        GetStoreStatus => "status",
-        GetRetention or SetRetention => "retention",
-        BumpRevision => "bump_revision",
-        RestoreEntries => "restore",
+        StoreCommand store => StoreCommandTable.Of(store).Operation,
         _ => "invoke",
     };
 }

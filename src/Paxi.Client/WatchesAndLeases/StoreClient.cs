@@ -324,16 +324,13 @@ internal sealed class StoreClient
             : throw Ending(read, reply, cancellation));
     }
 
-    private static bool ChangesKeys(StoreCommand command) => command switch
-    {
-        Conditional conditional => conditional.Then.Any(ChangesKeys) || conditional.Else.Any(ChangesKeys),
-        _ => command is Put or DeleteRange or RevokeLease,
-    };
+    /// <summary>A grant or a renewal has none, because its lease expires.</summary>
+    private static bool HasLastingEffect(StoreCommand command) =>
+        !StoreBodies.IsReadOnly(command) && command is not (GrantLease or RenewLeases);
 
-    /// <summary>Picks the exception. A cancelled grant counts as having no effect: its lease expires.</summary>
+    /// <summary>Picks the exception. A cancellation must not hide an unknown outcome that matters.</summary>
     private static Exception Ending(StoreCommand command, Reply reply, CancellationToken cancellation) =>
-        cancellation.IsCancellationRequested
-        && (reply.Outcome == Outcome.Failed || !(ChangesKeys(command) || command is Compact))
+        cancellation.IsCancellationRequested && (reply.Outcome == Outcome.Failed || !HasLastingEffect(command))
             ? new OperationCanceledException(reply.Error, Fault(reply, StoreBodies.IsReadOnly(command)), cancellation)
             : Fault(reply, StoreBodies.IsReadOnly(command));
 }

@@ -10,9 +10,14 @@ namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Which commands of the store a replica can execute. Each level includes the lower ones, and a command enters the log
-/// only after the voters have agreed on its level. To add commands, add a level here, raise <see cref="Supported"/>,
-/// and give their codes that level in <see cref="StoreBodies.LevelOf"/>.
+/// only after the voters have agreed on its level. A new command needs a level that no release supports yet: add it
+/// here, raise <see cref="Supported"/>, and put it into the command's entry in the <see cref="StoreCommandTable"/>.
+/// CONTRIBUTING.md lists the other steps.
 /// </summary>
+/// <remarks>
+/// The next level is 7, because the manual and <c>paxi upgrade</c> use 6 for an <c>Epoch.Level</c>. It is also the last
+/// one that fits into the three bits of <c>BootstrapFeatures</c>.
+/// </remarks>
 internal enum FeatureLevel : byte
 {
     /// <summary>The basic commands of release 0.1.0.</summary>

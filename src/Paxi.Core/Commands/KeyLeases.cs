@@ -52,4 +52,7 @@ internal static class KeyLeases
 /// A gateway's own command. It deletes a key whose time to live has passed, unless the key was written or renewed since
 /// the gateway started to count. The result is a plain <see cref="StoreResult"/>.
 /// </summary>
-internal sealed record ExpireKey(ObjectKey Key, long Revision, long Renewals) : StoreCommand;
+internal sealed record ExpireKey(ObjectKey Key, long Revision, long Renewals) : StoreCommand
+{
+    internal override StoreCode Code => StoreCode.ExpireKey;
+}

@@ -1,4 +1,5 @@
 using Paxi.Actors.StateMachines;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -10,7 +11,10 @@ namespace Paxi.Actors.Store;
 /// <c>Any</c>, its first use needs every voter to run release 0.3.0 or later, and fails with
 /// <see cref="StoreFault.NotBegun"/> until then.
 /// </summary>
-public sealed record GetRetention : StoreCommand;
+public sealed record GetRetention : StoreCommand
+{
+    internal override StoreCode Code => StoreCode.GetRetention;
+}
 
 /// <summary>
 /// Changes how much history the store keeps. The result is a <see cref="RetentionResult"/>. A property that is null
@@ -27,6 +31,8 @@ public sealed record SetRetention : StoreCommand
 
     /// <summary>The size of the old versions of all keys together, from 0 bytes to 1 TiB.</summary>
     public long? MaxOldVersionBytes { get; init; }
+
+    internal override StoreCode Code => StoreCode.SetRetention;
 }
 
 /// <summary>The result of <see cref="GetRetention"/> and <see cref="SetRetention"/>.</summary>
@@ -55,16 +61,24 @@ public sealed record BumpRevision(long Revision) : StoreCommand
 {
     /// <summary>Whether all leases expire, which deletes their keys and so releases all locks.</summary>
     public bool ExpiresLeases { get; init; }
+
+    internal override StoreCode Code => StoreCode.BumpRevision;
 }
 
 /// <summary>
 /// A command that only gateways send. It lowers the limit of the old versions to at most this size, and drops the next
 /// part of the versions that are over the limits. Its result is a <see cref="RetentionResult"/>.
 /// </summary>
-internal sealed record TrimVersions(long MaxOldVersionBytes) : StoreCommand;
+internal sealed record TrimVersions(long MaxOldVersionBytes) : StoreCommand
+{
+    internal override StoreCode Code => StoreCode.TrimVersions;
+}
 
 /// <summary>
 /// The form of <see cref="TrimVersions"/> where each key has its own log. It has the same code, and the key follows the
 /// number. It drops the key's oldest versions, and changes neither its value nor its revision.
 /// </summary>
-internal sealed record TrimKey(ObjectKey Key, int MaxVersions) : StoreCommand;
+internal sealed record TrimKey(ObjectKey Key, int MaxVersions) : StoreCommand
+{
+    internal override StoreCode Code => StoreCode.TrimVersions;
+}

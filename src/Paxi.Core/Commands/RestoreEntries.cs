@@ -21,6 +21,8 @@ internal sealed record RestoreEntries(long Revision, IReadOnlyList<StoreEntry> E
     public const int MaxKeyBytes = KeyValueLimits.MaxLargeKeyBytes;
     public const int MaxValueBytes = KeyValueLimits.MaxLargeValueBytes;
 
+    internal override StoreCode Code => StoreCode.RestoreEntries;
+
     /// <summary>Whether a store at that revision can hold a key with these numbers.</summary>
     public static bool AreInOrder(long create, long mod, long version, long revision) =>
         create >= 1 && create <= mod && mod <= revision && version is >= 1 and <= StoreLimits.MaxBumpedRevision;
@@ -45,10 +47,9 @@ internal sealed record RestoreEntries(long Revision, IReadOnlyList<StoreEntry> E
         return new RestoreEntries(revision, entries);
     }
 
+    /// <summary>Writes what follows the signature.</summary>
     public void Write(WireWriter writer)
     {
-        writer.Byte((byte)StoreCode.RestoreEntries);
-        writer.Raw(StoreBodies.Signature);
         writer.VarUInt((ulong)Revision);
         writer.VarInt(Entries.Count);
         foreach (var entry in Entries)

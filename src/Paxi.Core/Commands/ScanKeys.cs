@@ -23,6 +23,8 @@ internal sealed record ScanKeys(KeyRange Range) : StoreCommand
 
     /// <summary>For watches: a deleted key is listed with version 0 and the revision of its delete.</summary>
     public bool WantsDeleted { get; init; }
+
+    internal override StoreCode Code => StoreCode.ScanKeys;
 }
 
 /// <summary>A key of a <see cref="KeyPage"/>.</summary>

@@ -6,65 +6,6 @@ using Paxi.Actors.Wire;
 namespace Paxi.Core.Commands;
 
 /// <summary>
-/// The first byte of an encoded <see cref="StoreCommand"/>. Lower values are a <see cref="KeyValueOperation"/>.
-/// </summary>
-internal enum StoreCode : byte
-{
-    /// <summary>The bytes are a plain command (get, set and so on), or invalid.</summary>
-    None = 0,
-    Begin = 7,
-    MarkedBegin = 8,
-    Conditional = 9,
-    MarkedConditional = 10,
-    Put = 11,
-    DeleteRange = 12,
-    Scan = 13,
-    Compact = 14,
-    ReadChanges = 15,
-    GrantLease = 16,
-    RenewLeases = 17,
-    RevokeLease = 18,
-    GetLease = 19,
-    ListLeases = 20,
-    Status = 21,
-    Tick = 22,
-
-    // From here on, StoreBodies.Signature follows the code.
-    GetRetention = 23,
-    SetRetention = 24,
-    TrimVersions = 25,
-    BumpRevision = 26,
-
-    /// <summary>A gateway's wrapper around another command; see <see cref="StoreBodies.Keyed"/>.</summary>
-    Keyed = 27,
-    ExpireKey = 28,
-
-    /// <summary>Not a command. It introduces the revision floor in a <see cref="Keyed"/> wrapper.</summary>
-    RevisionFloor = 29,
-    RestoreEntries = 30,
-
-    /// <summary>
-    /// A client's wrapper around a plain command, a put or a conditional, to which <see cref="EntryLimits.Large"/>
-    /// applies. Without it, the same bytes are rejected, as they are by earlier releases.
-    /// </summary>
-    Large = 31,
-
-    /// <summary>Not a command. It introduces the floors for new keys in a <see cref="Keyed"/> wrapper.</summary>
-    CreationFloors = 32,
-
-    /// <summary>
-    /// Like <see cref="Large"/>, for <see cref="EntryLimits.Extended"/>. It may also contain a delete or a restore.
-    /// </summary>
-    Extended = 33,
-
-    /// <summary>Not a command. It introduces the limit on versions in a <see cref="Keyed"/> wrapper.</summary>
-    VersionLimit = 34,
-
-    /// <summary>A gateway answers it, so it is in no log.</summary>
-    ScanKeys = 40,
-}
-
-/// <summary>
 /// Inspects and marks encoded <see cref="StoreCommand"/>s for a gateway. The mark says that every voter supports the
 /// command.
 /// </summary>
@@ -106,21 +47,9 @@ internal static class StoreBodies
     {
         < StoreCode.Begin => StoreCode.None,
         <= StoreCode.Tick and var code => code,
-        StoreCode.RevisionFloor => StoreCode.None,
-        (<= StoreCode.Large or StoreCode.Extended) and var code when body[1..].StartsWith(Signature) => code,
-        StoreCode.ScanKeys when body[1..].StartsWith(Signature) => StoreCode.ScanKeys,
+        var code when StoreCommandTable.Of(code).Sender != StoreSender.Nobody && body[1..].StartsWith(Signature) =>
+            code,
         _ => StoreCode.None,
-    };
-
-    /// <summary>The level on which the voters must have agreed before such a command enters the log.</summary>
-    public static FeatureLevel LevelOf(StoreCode code) => code switch
-    {
-        StoreCode.None => FeatureLevel.Plain,
-        <= StoreCode.Tick => FeatureLevel.Revisions,
-        <= StoreCode.BumpRevision => FeatureLevel.Retention,
-        StoreCode.Large => FeatureLevel.LargeEntries,
-        StoreCode.Extended => FeatureLevel.Extended,
-        _ => FeatureLevel.PerKey,
     };
 
     /// <summary>Whether it is a valid command with a <see cref="LeaseScope"/>. Never throws.</summary>
@@ -135,15 +64,6 @@ internal static class StoreBodies
             return false;
         }
     }
-
-    /// <summary>Whether a client may send it. The others are made or marked by a gateway.</summary>
-    public static bool IsOfClients(StoreCode code) => code is not (
-        StoreCode.None or StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Tick
-            or StoreCode.TrimVersions or StoreCode.Keyed or StoreCode.ExpireKey);
-
-    /// <summary>Whether it affects all clients, so that it needs an operator's permission.</summary>
-    public static bool IsAdministrative(StoreCode code) =>
-        code is StoreCode.SetRetention or StoreCode.BumpRevision or StoreCode.RestoreEntries;
 
     /// <summary>Whether it is a <see cref="SetRetention"/> whose first field, the history's size, is set.</summary>
     public static bool SetsHistory(ReadOnlySpan<byte> body) =>
@@ -243,23 +163,17 @@ internal static class StoreBodies
     /// <summary>Whether the encoded command changes nothing. Never throws.</summary>
     public static bool IsReadOnly(ReadOnlySpan<byte> body) => CodeOf(body) switch
     {
-        StoreCode.Scan or StoreCode.ReadChanges or StoreCode.GetLease or StoreCode.ListLeases or StoreCode.Status =>
-            true,
-        StoreCode.GetRetention or StoreCode.ScanKeys => true,
         StoreCode.Conditional or StoreCode.MarkedConditional => body is [_, 1, ..] && TryConditional(body) is not null,
         StoreCode.Large or StoreCode.Extended when CodeInLarge(body) == StoreCode.Conditional =>
             body[LargeBytes..] is [_, 1, ..] && TryConditional(body) is not null,
         StoreCode.Large or StoreCode.Extended => KeyValueReader.OnlyReads(body),
-        _ => false,
+        var code => StoreCommandTable.Of(code).Access == StoreAccess.Reads,
     };
 
     /// <summary>Whether it changes nothing, whatever the store holds.</summary>
-    public static bool IsReadOnly(StoreCommand command) => command switch
-    {
-        Scan or ReadChanges or GetLease or ListLeases or GetStoreStatus or GetRetention or ScanKeys => true,
-        Conditional conditional => OnlyReads(conditional, 1),
-        _ => false,
-    };
+    public static bool IsReadOnly(StoreCommand command) => command is Conditional conditional
+        ? OnlyReads(conditional, 1)
+        : StoreCommandTable.Of(command).Access == StoreAccess.Reads;
 
     private static bool IsKeyed(ReadOnlySpan<byte> body) =>
         body is [(byte)StoreCode.Keyed, ..] && body[1..].StartsWith(Signature);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -38,6 +39,11 @@ internal static class StoreCommandWriter
     public static void Write(StoreCommand command, WireWriter writer, EntryLimits? limits = null)
     {
         StoreCommandRules.Check(command, limits ?? EntryLimits.Base);
+        if (command.Code == StoreCode.None)
+        {
+            throw new InvalidCommandException($"{command.GetType().Name} is not a command of the key-value store");
+        }
+
         if (command is not (Conditional or ReadChanges))
         {
             WriteChecked(command, writer);
@@ -63,31 +69,36 @@ internal static class StoreCommandWriter
 
     private static void WriteChecked(StoreCommand command, WireWriter writer)
     {
+        writer.Byte((byte)command.Code);
+        if (command.Code > StoreCode.Tick)
+        {
+            writer.Raw(StoreBodies.Signature);
+        }
+
         switch (command)
         {
             case Put put:
-                Head(writer, StoreCode.Put, put.WantsPrevious, put.KeepsValue, put.KeepsLease);
+                Flags(writer, put.WantsPrevious, put.KeepsValue, put.KeepsLease);
                 KeyEncoding.Write(put.Key, writer);
                 writer.Bytes(put.Value.Span);
                 Numbers(writer, put.Lease);
                 break;
             case DeleteRange delete:
-                Head(writer, StoreCode.DeleteRange, delete.WantsPrevious, delete.IsBulk);
+                Flags(writer, delete.WantsPrevious, delete.IsBulk);
                 Range(writer, delete.Range);
                 break;
             case Scan scan:
-                Head(writer, StoreCode.Scan, scan.KeysOnly, scan.CountOnly, scan.Descending);
+                Flags(writer, scan.KeysOnly, scan.CountOnly, scan.Descending);
                 writer.Byte((byte)scan.SortBy);
                 Range(writer, scan.Range);
                 Numbers(writer, scan.Revision, scan.Limit, scan.MinModRevision, scan.MaxModRevision);
                 Numbers(writer, scan.MinCreateRevision, scan.MaxCreateRevision);
                 break;
             case Conditional conditional:
-                writer.Byte((byte)StoreCode.Conditional);
                 WriteBranches(conditional, writer);
                 break;
             case ReadChanges read:
-                Head(writer, StoreCode.ReadChanges, read.WantsPrevious);
+                Flags(writer, read.WantsPrevious);
                 writer.VarInt(read.Ranges.Count);
                 foreach (var range in read.Ranges)
                 {
@@ -97,14 +108,10 @@ internal static class StoreCommandWriter
                 Numbers(writer, read.FromRevision, read.FromIndex);
                 break;
             case ExpireKey expire:
-                writer.Byte((byte)StoreCode.ExpireKey);
-                writer.Raw(StoreBodies.Signature);
                 writer.Bytes(expire.Key.Span);
                 Numbers(writer, expire.Revision, expire.Renewals);
                 break;
             case TrimKey trim:
-                writer.Byte((byte)StoreCode.TrimVersions);
-                writer.Raw(StoreBodies.Signature);
                 Numbers(writer, trim.MaxVersions);
                 writer.Bytes(trim.Key.Span);
                 break;
@@ -112,39 +119,33 @@ internal static class StoreCommandWriter
                 restore.Write(writer);
                 break;
             case GetLease get:
-                Head(writer, StoreCode.GetLease, get.WantsKeys);
+                Flags(writer, get.WantsKeys);
                 Numbers(writer, get.Id);
                 break;
             case ScanKeys scan:
-                writer.Byte((byte)StoreCode.ScanKeys);
-                writer.Raw(StoreBodies.Signature);
                 ScanKeysCodec.Write(scan, writer);
                 break;
             default:
-                var (code, numbers) = OfNumbers(command);
-                writer.Byte((byte)code);
-                writer.Raw(code > StoreCode.Tick ? StoreBodies.Signature : []);
-                Numbers(writer, numbers);
+                Numbers(writer, NumbersOf(command));
                 break;
         }
     }
 
-    private static (StoreCode Code, long[] Numbers) OfNumbers(StoreCommand command) => command switch
+    private static long[] NumbersOf(StoreCommand command) => command switch
     {
-        BeginRevisions begin => (StoreCode.Begin, [begin.HistoryBytes, begin.LeaseSeed]),
-        Compact compact => (StoreCode.Compact, [compact.Revision]),
-        GrantLease grant => (StoreCode.GrantLease, [grant.TimeToLive.Ticks, grant.Id]),
-        RenewLeases renew => (StoreCode.RenewLeases, [renew.Ids.Count, .. renew.Ids]),
-        RevokeLease revoke => (StoreCode.RevokeLease, [revoke.Id]),
-        ListLeases list => (StoreCode.ListLeases, [list.From]),
-        GetStoreStatus => (StoreCode.Status, []),
-        Tick tick => (StoreCode.Tick, [tick.After, tick.Elapsed.Ticks, tick.Allowance.Ticks]),
-        GetRetention => (StoreCode.GetRetention, []),
-        SetRetention set => (StoreCode.SetRetention,
-            [(set.HistoryBytes + 1) ?? 0, (set.MaxVersions + 1) ?? 0, (set.MaxOldVersionBytes + 1) ?? 0]),
-        TrimVersions trim => (StoreCode.TrimVersions, [trim.MaxOldVersionBytes]),
-        BumpRevision bump => (StoreCode.BumpRevision, [bump.Revision, bump.ExpiresLeases ? 1 : 0]),
-        _ => throw new InvalidCommandException($"{command.GetType().Name} is not a command of the key-value store"),
+        BeginRevisions begin => [begin.HistoryBytes, begin.LeaseSeed],
+        Compact compact => [compact.Revision],
+        GrantLease grant => [grant.TimeToLive.Ticks, grant.Id],
+        RenewLeases renew => [renew.Ids.Count, .. renew.Ids],
+        RevokeLease revoke => [revoke.Id],
+        ListLeases list => [list.From],
+        GetStoreStatus or GetRetention => [],
+        Tick tick => [tick.After, tick.Elapsed.Ticks, tick.Allowance.Ticks],
+        SetRetention set =>
+            [(set.HistoryBytes + 1) ?? 0, (set.MaxVersions + 1) ?? 0, (set.MaxOldVersionBytes + 1) ?? 0],
+        TrimVersions trim => [trim.MaxOldVersionBytes],
+        BumpRevision bump => [bump.Revision, bump.ExpiresLeases ? 1 : 0],
+        _ => throw new UnreachableException($"{command.GetType().Name} has a code, but no encoding"),
     };
 
     private static void WriteBranches(Conditional conditional, WireWriter writer)
@@ -174,11 +175,8 @@ internal static class StoreCommandWriter
         }
     }
 
-    private static void Head(WireWriter writer, StoreCode code, bool first, bool second = false, bool third = false)
-    {
-        writer.Byte((byte)code);
+    private static void Flags(WireWriter writer, bool first, bool second = false, bool third = false) =>
         writer.Byte((byte)((first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0)));
-    }
 
     private static void Range(WireWriter writer, KeyRange range)
     {

@@ -33,6 +33,12 @@ public abstract record StoreCommand : Command
 
     /// <summary>If set, the command may use only leases whose keys are all in these ranges.</summary>
     internal RangeSet? LeaseScope { get; init; }
+
+    /// <summary>
+    /// Its first byte, and its key in the <see cref="StoreCommandTable"/>. It is not abstract, because other assemblies
+    /// may derive from this type. A command without a code cannot be encoded.
+    /// </summary>
+    internal virtual StoreCode Code => StoreCode.None;
 }
 
 /// <summary>A command that can be sent by itself or as part of a <see cref="Conditional"/>.</summary>
@@ -70,6 +76,8 @@ public sealed record Scan(KeyRange Range) : StoreOperation
 
     /// <summary>Returns only entries created in this revision or earlier. 0 means no bound.</summary>
     public long MaxCreateRevision { get; init; }
+
+    internal override StoreCode Code => StoreCode.Scan;
 }
 
 /// <summary>Writes a value. The result is a <see cref="PutResult"/>.</summary>
@@ -107,6 +115,8 @@ public sealed record Put(string Key, ReadOnlyMemory<byte> Value) : StoreOperatio
 
     /// <summary>Whether the key keeps its current lease. The key must exist.</summary>
     public bool KeepsLease { get; init; }
+
+    internal override StoreCode Code => StoreCode.Put;
 }
 
 /// <summary>Deletes all keys in a range, in one revision. The result is a <see cref="DeleteResult"/>.</summary>
@@ -120,6 +130,8 @@ public sealed record DeleteRange(KeyRange Range) : StoreOperation
     /// seconds. It needs a protocol with a total order and feature level 4.
     /// </summary>
     public bool IsBulk { get; init; }
+
+    internal override StoreCode Code => StoreCode.DeleteRange;
 }
 
 /// <summary>
@@ -129,7 +141,10 @@ public sealed record DeleteRange(KeyRange Range) : StoreOperation
 /// </summary>
 public sealed record Conditional(
     IReadOnlyList<Condition> When, IReadOnlyList<StoreOperation> Then, IReadOnlyList<StoreOperation> Else)
-    : StoreOperation;
+    : StoreOperation
+{
+    internal override StoreCode Code => StoreCode.Conditional;
+}
 
 /// <summary>Discards the history before the given revision. The result is a plain <see cref="StoreResult"/>.</summary>
 public sealed record Compact(long Revision) : StoreCommand
@@ -140,6 +155,8 @@ public sealed record Compact(long Revision) : StoreCommand
     /// date.
     /// </summary>
     public static TimeSpan Grace { get; } = TimeSpan.FromMilliseconds(500);
+
+    internal override StoreCode Code => StoreCode.Compact;
 }
 
 /// <summary>
@@ -159,6 +176,8 @@ public sealed record ReadChanges(IReadOnlyList<KeyRange> Ranges, long FromRevisi
 
     /// <summary>Whether each change includes the entry that it replaced.</summary>
     public bool WantsPrevious { get; init; }
+
+    internal override StoreCode Code => StoreCode.ReadChanges;
 }
 
 /// <summary>Creates a lease. The result is a <see cref="LeaseResult"/>.</summary>
@@ -169,6 +188,8 @@ public sealed record GrantLease(TimeSpan TimeToLive) : StoreCommand
 {
     /// <summary>The lease ID, or 0 to let the store choose one that it has never chosen before.</summary>
     public long Id { get; init; }
+
+    internal override StoreCode Code => StoreCode.GrantLease;
 }
 
 /// <summary>
@@ -178,28 +199,41 @@ public sealed record RenewLeases(IReadOnlyList<long> Ids) : StoreCommand
 {
     /// <summary>The maximum number of leases in one command.</summary>
     public const int MaxIds = 1024;
+
+    internal override StoreCode Code => StoreCode.RenewLeases;
 }
 
 /// <summary>
 /// Revokes a lease and deletes its keys in one revision. The result is a plain <see cref="StoreResult"/>.
 /// </summary>
-public sealed record RevokeLease(long Id) : StoreCommand;
+public sealed record RevokeLease(long Id) : StoreCommand
+{
+    internal override StoreCode Code => StoreCode.RevokeLease;
+}
 
 /// <summary>Reads a lease. The result is a <see cref="LeaseResult"/>.</summary>
 public sealed record GetLease(long Id) : StoreCommand
 {
     /// <summary>Whether the result lists the keys that are attached to the lease.</summary>
     public bool WantsKeys { get; init; }
+
+    internal override StoreCode Code => StoreCode.GetLease;
 }
 
 /// <summary>Reads one page of lease IDs in ascending order. The result is a <see cref="LeasesResult"/>.</summary>
 /// <param name="From">The smallest ID to return.</param>
-public sealed record ListLeases(long From = long.MinValue) : StoreCommand;
+public sealed record ListLeases(long From = long.MinValue) : StoreCommand
+{
+    internal override StoreCode Code => StoreCode.ListLeases;
+}
 
 /// <summary>
 /// Reads the size of the store. The result is a <see cref="StoreStatus"/>. This command does not enable revisions.
 /// </summary>
-public sealed record GetStoreStatus : StoreCommand;
+public sealed record GetStoreStatus : StoreCommand
+{
+    internal override StoreCode Code => StoreCode.Status;
+}
 
 /// <summary>
 /// Enables revisions (MVCC), or does nothing if they are enabled. The result is a plain <see cref="StoreResult"/>.
@@ -214,4 +248,6 @@ internal sealed record BeginRevisions : StoreCommand
     /// here.
     /// </summary>
     public long LeaseSeed { get; init; }
+
+    internal override StoreCode Code => StoreCode.Begin;
 }

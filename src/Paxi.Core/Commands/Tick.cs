@@ -27,6 +27,8 @@ internal sealed record Tick(long After, TimeSpan Elapsed) : StoreCommand
     /// of this tick's latency that the next tick may include in its <see cref="Elapsed"/>.
     /// </summary>
     public TimeSpan Allowance { get; init; }
+
+    internal override StoreCode Code => StoreCode.Tick;
 }
 
 /// <summary>The result of a <see cref="Tick"/>, whether or not it had an effect.</summary>

@@ -107,9 +107,13 @@ public sealed partial class KeyValueStore
                 "a refused command has no effect", $"one has left changes at revision {_mvcc.Revision + 1}");
         }
 
-        var level = Retention.Level < FeatureLevel.LeaseScopes && StoreBodies.HasScope(command)
-            ? FeatureLevel.LeaseScopes
-            : StoreBodies.LevelOf(code);
+        var level = StoreCommandTable.Of(code).Level;
+        if (level < FeatureLevel.LeaseScopes && Retention.Level < FeatureLevel.LeaseScopes
+            && StoreBodies.HasScope(command))
+        {
+            level = FeatureLevel.LeaseScopes;
+        }
+
         if (level > FeatureLevel.Revisions && level > Retention.Level && !StoreBodies.IsReadOnly(command))
         {
             Retention.Level = level;

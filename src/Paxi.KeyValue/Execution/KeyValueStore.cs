@@ -255,7 +255,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
         }
 
         // Snapshots then record the level, so that an earlier release refuses them by their form.
-        var level = StoreBodies.LevelOf(limits.Wrapper);
+        var level = StoreCommandTable.Of(limits.Wrapper).Level;
         if (Retention.Level < level && !StoreBodies.IsReadOnly(command))
         {
             Retention.Level = level;

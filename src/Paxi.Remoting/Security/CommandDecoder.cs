@@ -36,7 +36,7 @@ internal static class CommandDecoder
 
     private static Command? Request(ReadOnlyMemory<byte> body) => StoreBodies.CodeOf(body.Span) switch
     {
-        var code when !StoreBodies.IsOfClients(code) => null,
+        var code when !StoreCommandTable.Of(code).IsOfClients => null,
         StoreCode.ScanKeys => ScanKeysCodec.TryRead(body),
         _ when StoreBodies.IsLarge(body.Span) && StoreBodies.CodeInLarge(body.Span) == StoreCode.None =>
             Basic(body.Span),

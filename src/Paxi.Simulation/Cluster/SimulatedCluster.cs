@@ -728,7 +728,7 @@ public sealed class SimulatedCluster : IDisposable
     {
         if (_options.StateMachine is null
             && StoreBodies.CodeOf(StoreBodies.Unwrapped(body)) is not StoreCode.None and var code
-            && !StoreBodies.IsOfClients(code))
+            && !StoreCommandTable.Of(code).IsOfClients)
         {
             Model.IssueOther(digest);
         }

@@ -218,6 +218,23 @@ public sealed class ServicesTests
             spans.Select(span => (span.DisplayName, span.ParentSpanId, span.Status)));
     }
 
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    public async Task Listing_a_prefix_has_only_spans_of_scans(string protocol)
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(protocol));
+        await replica.Client.SetAsync("a/k", "v");
+        using var request = new Activity("request").Start();
+        var spans = new ConcurrentQueue<Activity>();
+        using var tracing = TraceRecorder.Start(request, spans, ActivitySamplingResult.AllData, ClientTelemetry.Name);
+
+        var entries = await replica.Client.ScanAsync("a/").ToListAsync();
+
+        Assert.Equal("a/k", Assert.Single(entries).Key);
+        Assert.Equal(["scan"], spans.Select(span => span.DisplayName).Distinct());
+    }
+
     private static IServiceCollection Services(params (string Key, string Value)[] settings) => new ServiceCollection().AddPaxiClient(
         new ConfigurationBuilder().AddInMemoryCollection(settings.Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value))).Build());
 

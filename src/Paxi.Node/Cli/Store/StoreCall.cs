@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
@@ -81,7 +82,7 @@ internal sealed class StoreCall
     public async Task<T> DoAsync<T>(StoreCommand command)
         where T : StoreResult
     {
-        Writes = command is not (Scan or GetLease or ListLeases or GetStoreStatus or GetRetention);
+        Writes = !KeyValueCodec.IsReadOnly(command);
         var reply = await Client.SendAsync(
             command with { Timeout = Timeout, Mode = command.Mode ?? ReadMode.Log }, _cancellation);
         return reply.Outcome switch

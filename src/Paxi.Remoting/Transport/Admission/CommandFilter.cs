@@ -73,7 +73,7 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
     /// </summary>
     private static bool IsAdministrative(ReadOnlyMemory<byte> body) =>
         StoreRequest.IsOne(body.Span)
-        && StoreBodies.IsAdministrative(StoreBodies.InnerCodeOf(StoreRequest.CommandOf(body).Span));
+        && StoreCommandTable.Of(StoreBodies.InnerCodeOf(StoreRequest.CommandOf(body).Span)).Sender == StoreSender.Admin;
 
     /// <param name="body">Gets the caller's <see cref="LeaseScope"/> if it needs one.</param>
     private Denial? Check(ref ReadOnlyMemory<byte> body)
