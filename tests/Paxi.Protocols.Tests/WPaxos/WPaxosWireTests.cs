@@ -45,7 +45,7 @@ public sealed class WPaxosWireTests : IDisposable
 
     [Fact]
     public void The_table_of_tags_lists_the_registered_messages_in_ascending_order() => Assert.Equal(
-        s_registry.Types.Where(static entry => entry.Type.Namespace == typeof(WPaxosTags).Namespace)
+        s_registry.Types.Where(static entry => entry.Tag != 0 && entry.Type.Assembly == typeof(WPaxosTags).Assembly)
             .OrderBy(static entry => entry.Tag).Select(static entry => (entry.Type.Name, entry.Tag)),
         typeof(WPaxosTags).GetFields().OrderBy(static tag => tag.MetadataToken)
             .Select(static tag => (tag.Name, (byte)tag.GetRawConstantValue()!)));
