@@ -37,6 +37,10 @@ internal static class Errors
 
     public static RpcException NoAuthentication => Of(StatusCode.FailedPrecondition, "etcdserver: authentication is not enabled");
 
+    public static RpcException UserNotFound => Of(StatusCode.FailedPrecondition, "etcdserver: user name not found");
+
+    public static RpcException RoleNotFound => Of(StatusCode.FailedPrecondition, "etcdserver: role name not found");
+
     public static RpcException Compacted => Of(StatusCode.OutOfRange, "etcdserver: mvcc: required revision has been compacted");
 
     public static RpcException LeaseTooLong => Of(StatusCode.OutOfRange, "etcdserver: too large lease TTL");

@@ -111,6 +111,13 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
         };
     }
 
+    /// <summary>etcd hashes its database file. The closest equivalent is the hash of the newest revision.</summary>
+    public override async Task<HashResponse> Hash(Nothing request, ServerCallContext context)
+    {
+        var newest = await StoreHash.ComputeAsync(backend, revision: 0, context.CancellationToken);
+        return new HashResponse { Header = newest.Header, Hash = newest.Hash };
+    }
+
     public override Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context) =>
         StoreHash.ComputeAsync(backend, Math.Max(0, request.Revision), context.CancellationToken);
 

@@ -26,9 +26,12 @@ internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false
         "Authenticate" => Open,
         "MemberList" or "AuthStatus" => AnyUser,
         "MoveLeader" => new(Rights.Members),
-        "HashKV" or "Snapshot" => new(Rights.Read),
+        "Hash" or "HashKV" or "Snapshot" => new(Rights.Read),
         "Defragment" => new(Rights.Write),
         "Compact" => new(Rights.Write | Rights.Compact),
+
+        // With access control, every user gets the same refusal.
+        "UserList" or "UserGet" or "RoleList" or "RoleGet" => AnyUser,
 
         // These reveal no key.
         "Status" or "Alarm" => AnyUser,

@@ -14,7 +14,6 @@ internal static class Unserved
             "to move a replica, restart it with paxi server --join ADDRESS --address HOST:PORT",
         "/etcdserverpb.Cluster/MemberPromote" =>
             "a replica that is started with paxi server --join becomes a voter automatically",
-        "/etcdserverpb.Maintenance/Hash" => "there is no database file to hash; use HashKV",
         "/etcdserverpb.Maintenance/Downgrade" =>
             "Paxi is not downgraded through this API; see docs/operations/upgrading.md",
         _ when path.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal) =>

@@ -188,12 +188,17 @@ internal static class Operations
         ("MemberList", "cluster/member/list", "", ""),
         ("Status", "maintenance/status", "", "user"),
         ("Alarm", "maintenance/alarm", "", "user"),
+        ("Hash", "maintenance/hash", "", "read"),
         ("HashKV", "maintenance/hashkv", "", "read"),
         ("Snapshot", "maintenance/snapshot", "", "read"),
         ("Defragment", "maintenance/defragment", "", "write"),
         ("MoveLeader", "maintenance/transfer-leadership", "", "members"),
         ("Authenticate", "auth/authenticate", "name:\"tenant\",password:\"tenant\"", ""),
         ("AuthStatus", "auth/status", "", "user"),
+        ("UserList", "auth/user/list", "", "user"),
+        ("UserGet", "auth/user/get", "name:\"tenant\"", "user"),
+        ("RoleList", "auth/role/list", "", "user"),
+        ("RoleGet", "auth/role/get", "role:\"root\"", "user"),
     ];
 
     public static byte[] Bytes(Command command)

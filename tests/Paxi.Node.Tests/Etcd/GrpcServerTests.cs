@@ -209,6 +209,7 @@ public sealed class GrpcServerTests(EtcdNode node)
     [InlineData("/etcdserverpb.KV/Put", "0000000001ff", "13")]
     [InlineData("/etcdserverpb.KV/Put", "0000", "13")]
     [InlineData("/etcdserverpb.kv/put", "0000000000", "12")]
+    [InlineData("/etcdserverpb.Auth/UserAdd", "0000000000", "12")]
     [InlineData("/etcdserverpb.Auth/UserList", "0000000000", "12")]
     public async Task A_malformed_or_unknown_call_gets_a_status(string path, string body, string status)
     {

@@ -109,7 +109,7 @@ public sealed class JsonGatewayTests(EtcdNode node)
     [InlineData("kv/put", "[]", "app-token", 400, 3, "paxi: a request must be a JSON object")]
     [InlineData("lease/grant", "{'TTL':1.5}", "app-token", 400, 3, "paxi: the field TTL must be an integer")]
     [InlineData("lease/revoke", "{'ID':77}", "app-token", 404, 5, "etcdserver: requested lease not found")]
-    [InlineData("auth/user/list", "{}", "app-token", 501, 12, "paxi: this method is not supported")]
+    [InlineData("auth/user/add", "{}", "app-token", 501, 12, "paxi: this method is not supported")]
     public async Task An_error_has_the_form_of_etcd(
         string path, string json, string? token, int httpCode, int code, string message)
     {

@@ -49,6 +49,17 @@ public sealed class MaintenanceTests(EtcdNode node)
     }
 
     [Fact]
+    public async Task The_hash_of_the_store_is_that_of_its_newest_revision()
+    {
+        await node.CallAsync("kv/put", "{'key':'aGFzaA==','value':'Mw=='}");
+        var store = await node.CallAsync("maintenance/hash");
+
+        var keys = await node.CallAsync("maintenance/hashkv", $"{{'revision':{store["header"]!["revision"]}}}");
+        Assert.Equal(["header", "hash"], store.AsObject().Select(static field => field.Key));
+        Assert.Equal((uint)keys["hash"]!, (uint)store["hash"]!);
+    }
+
+    [Fact]
     public async Task A_full_store_has_the_alarm_until_there_is_room()
     {
         await node.CallAsync("kv/put", $"{{'key':'ZnVsbA==','value':'{new string('A', 40_000)}'}}");

@@ -107,7 +107,7 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
             var call = new Method<byte[], byte[]>(MethodType.Unary, method.Service.FullName, method.Name, bytes, bytes);
             // A user without the right keeps its connection, which saves a handshake for each.
             var isRead = method.Name is "Range" or "Watch" or "LeaseTimeToLive" or "LeaseLeases" or "Leader"
-                or "Observe" or "HashKV" or "Snapshot" or "RangeStream";
+                or "Observe" or "Hash" or "HashKV" or "Snapshot" or "RangeStream";
             var fault = await Record.ExceptionAsync(() => Call(call, As(isRead ? "writes" : "reads")));
             Assert.True(
                 method.Name is "MemberList" or "AuthStatus" or "Status" or "Alarm" or "Txn"

@@ -50,6 +50,7 @@ public sealed class DifferentialTests : IDisposable
             });
         }
 
+        await CompareAuthQueriesAsync();
         Assert.Single(_replicas.DistinctBy(static replica => replica.ClusterId));
 
         // The requests have reached each error that they aim at.
@@ -136,6 +137,7 @@ public sealed class DifferentialTests : IDisposable
             [
                 await new KV.KVClient(member.Channel).RangeAsync(new() { Key = LastKey }, Options),
                 await new Maintenance.MaintenanceClient(member.Channel).AlarmAsync(new(), Options),
+                await new Maintenance.MaintenanceClient(member.Channel).HashAsync(new(), Options),
                 await new Auth.AuthClient(member.Channel).AuthStatusAsync(new(), Options),
                 await new Lease.LeaseClient(member.Channel).LeaseLeasesAsync(new(), Options),
             ];
@@ -146,6 +148,18 @@ public sealed class DifferentialTests : IDisposable
                     $"Expected revision {_requests.Revision} in {response.Descriptor.Name} {text}");
             }
         }
+    }
+
+    private async Task CompareAuthQueriesAsync()
+    {
+        await CompareAsync(
+            new AuthUserListRequest(), (to, list) => new Auth.AuthClient(to).UserListAsync(list, Options));
+        await CompareAsync(
+            new AuthRoleListRequest(), (to, list) => new Auth.AuthClient(to).RoleListAsync(list, Options));
+        await CompareAsync(
+            new AuthUserGetRequest { Name = "root" }, (to, get) => new Auth.AuthClient(to).UserGetAsync(get, Options));
+        await CompareAsync(
+            new AuthRoleGetRequest { Role = "root" }, (to, get) => new Auth.AuthClient(to).RoleGetAsync(get, Options));
     }
 
     /// <summary>Runs half a round.</summary>

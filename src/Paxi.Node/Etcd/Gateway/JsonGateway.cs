@@ -54,6 +54,8 @@ internal sealed class JsonGateway(Dispatcher dispatcher, BrowserGuard browsers)
         ("Cluster", var name) => [$"/cluster/member/{name["Member".Length..]}"],
         ("Lease", var name) => [$"/lease/{name["Lease".Length..]}", $"/kv/lease/{name["Lease".Length..]}"],
         ("Auth", "AuthStatus") => ["/auth/status"],
+        ("Auth", "UserList" or "UserGet") => [$"/auth/user/{method.Name["User".Length..]}"],
+        ("Auth", "RoleList" or "RoleGet") => [$"/auth/role/{method.Name["Role".Length..]}"],
         var (service, name) => [$"/{service}/{name}"],
     };
 
