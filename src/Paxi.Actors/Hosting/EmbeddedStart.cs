@@ -8,6 +8,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
 using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Text;
 using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Actors.Hosting;
@@ -47,19 +48,32 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
         _reported = null;
     }
 
-    /// <summary>Lists the replica at this system's address, if there are seed nodes and no replica is listed.</summary>
-    /// <exception cref="ConfigurationException">Other replicas could not use that address.</exception>
+    /// <summary>Lists the replica at this system's address, if no replica is listed.</summary>
+    /// <exception cref="ConfigurationException">
+    /// There are no seed nodes either, or other replicas could not use that address.
+    /// </exception>
     public void ListSelf(ReplicaId self)
     {
         var config = system.Settings.Config;
-        if (NodeFile.ListsReplicas(config) || Seeds.IsEmpty)
+        if (NodeFile.ListsReplicas(config))
         {
             return;
         }
 
+        var source = $"configuration of the actor system {system.Name}";
+        if (Seeds.IsEmpty)
+        {
+            // A misspelled key may be the reason why no replica is listed.
+            SettingsCheck.CheckSection(HoconFile.Of(source, config));
+            throw new ConfigurationException(
+                $"paxi.address is empty, and there are no seed nodes through which replica {self} could find its "
+                + "cluster; use Akka.Cluster with akka.cluster.seed-nodes (SeedNodes in WithClustering), "
+                + $"or list every replica in paxi.address (Addresses in WithPaxi) ({source})");
+        }
+
         var tcp = config.GetConfig(TransportCheck.Section);
         var port = Math.Max(tcp.GetInt("port"), tcp.GetInt("public-port"));
-        NodeFile.RequireReachable(Own.Host, port, $"configuration of the actor system {system.Name}");
+        NodeFile.RequireReachable(Own.Host, port, source);
         system.Settings.InjectTopLevelFallback(new PaxiClientOptions { Addresses = [new(self, Own)] }.ToHocon());
         _isUnlisted = true;
     }
