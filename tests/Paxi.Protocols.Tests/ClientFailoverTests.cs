@@ -37,6 +37,65 @@ public sealed class ClientFailoverTests(ITestOutputHelper output)
         Assert.InRange(slowest, 0, 1.2);
     }
 
+    /// <summary>The load has reads too, because a read that moves to another replica ends the session.</summary>
+    [Theory]
+    [InlineData(0.8, 1)]
+    [InlineData(2.5, 1)]
+    [InlineData(2.5, 50)]
+    public void A_slow_write_of_dynamo_is_waited_for(double seconds, int perSecond)
+    {
+        using var cluster = StartDynamo(out var client, out _);
+        StallDisks(cluster, seconds);
+
+        var load = Load(cluster, client);
+        TimedLoad.RunOpenLoop(cluster, seconds: 3, perSecond, load);
+
+        Assert.Equal(0, load.NotDone);
+        Assert.InRange(load.Slowest, seconds, seconds + 0.2);
+
+        var sent = 0;
+        cluster.Network.Moved += (_, delivery) => sent += delivery.Message is ClientRequests ? 1 : 0;
+        cluster.World.Advance(TimeSpan.FromSeconds(5));
+        Assert.Equal(0, sent);
+    }
+
+    [Fact]
+    public void The_wait_for_a_slow_write_of_dynamo_ends_when_its_replica_falls_silent()
+    {
+        using var cluster = StartDynamo(out var client, out var first);
+        StallDisks(cluster, seconds: 1.1);
+        var load = Load(cluster, client).StartClosedLoop(workers: 1, commands: 1);
+        cluster.World.Advance(TimeSpan.FromSeconds(1));
+
+        cluster.Node(first).Pause();
+        cluster.World.Run(() => load.IsIdle, TimeSpan.FromMinutes(1));
+
+        Assert.InRange(load.Slowest, 1, 1.7);
+    }
+
+    [Theory]
+    [InlineData(10, 4)]
+    [InlineData(2, 1.2)]
+    public void A_client_of_dynamo_leaves_a_replica_that_answers_only_pings(int timeout, double slowest)
+    {
+        using var cluster = StartDynamo(out var client, out var first);
+        foreach (var other in cluster.Replicas.Remove(first))
+        {
+            cluster.Network.Link($"{first}", $"{other}").IsCut = true;
+            cluster.Network.Link($"{other}", $"{first}").IsCut = true;
+        }
+
+        var (noticing, afterwards) = (Writes(), Writes());
+        TimedLoad.RunOpenLoop(cluster, seconds: 5, perSecond: 20, noticing);
+        TimedLoad.RunOpenLoop(cluster, seconds: 1, perSecond: 20, afterwards);
+
+        output.WriteLine($"{noticing}; {afterwards}");
+        Assert.InRange(noticing.Slowest, 0, slowest);
+        Assert.Equal(0, afterwards.NotDone);
+
+        TimedLoad Writes() => new(cluster, client, _ => new Set("k", "v") { Timeout = TimeSpan.FromSeconds(timeout) });
+    }
+
     /// <param name="site">The follower whose link to the leader is cut too, or -1.</param>
     [Theory]
     [InlineData("paxos", -1, 1)]
@@ -127,6 +186,23 @@ public sealed class ClientFailoverTests(ITestOutputHelper output)
         cluster.World.Advance(TimeSpan.FromSeconds(2));
         leader = cluster.Leader ?? cluster.Replicas[0];
         return cluster;
+    }
+
+    /// <summary>The client has opened its session at the first replica.</summary>
+    private static SimulatedCluster StartDynamo(out SimulatedClient client, out ReplicaId first)
+    {
+        var cluster = Start("dynamo", seed: 1, out first);
+        client = ClientAt(cluster, first);
+        TimedLoad.RunOpenLoop(cluster, seconds: 1, perSecond: 20, Load(cluster, client));
+        return cluster;
+    }
+
+    private static void StallDisks(SimulatedCluster cluster, double seconds)
+    {
+        foreach (var replica in cluster.Replicas)
+        {
+            cluster.Node(replica).Disk.Stall(TimeSpan.FromSeconds(seconds));
+        }
     }
 
     private static SimulatedClient ClientAt(SimulatedCluster cluster, ReplicaId first) =>

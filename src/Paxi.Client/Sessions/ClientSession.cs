@@ -72,7 +72,8 @@ internal sealed class ClientSession
         var replicas = new ReplicaSelector(mode, settings, home, first);
         var block = new BlockSender(mode, settings, sink);
         var overdue = new OverdueCommands(_window, _timer);
-        _sender = new CommandSender(_lifecycle, _window, block, replicas, _timer, overdue, _backoff);
+        var slowWrites = new SlowWrites(_lifecycle, _window, _timer);
+        _sender = new CommandSender(_lifecycle, _window, block, replicas, _timer, overdue, slowWrites, _backoff);
         _results = new ResultHandler(
             mode, _lifecycle, _queue, _window, _ledger, _sender, overdue, _storeRetries, settings.RetryInterval);
         _refusals = new RefusalHandler(mode, _lifecycle, _window, _ledger, _sender, _timer);

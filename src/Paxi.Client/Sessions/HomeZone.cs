@@ -104,7 +104,10 @@ internal sealed class HomeZone
     public int? FindReachableNow(int after, long now) =>
         FindReachable(after, now - (2 * IntervalsBetweenPings * _settings.RetryInterval.Ticks));
 
-    private void SendPing(int replica)
+    /// <summary>When a replica of any zone last answered a ping; the minimum if it never has.</summary>
+    public long AnsweredAt(int replica) => _answeredAt[replica];
+
+    public void SendPing(int replica)
     {
         var session = _session ??= _sink.ChooseSession(0);
         _sink.Send(_settings.Replicas[replica], new ClientRequests(session, replica, ReadMode.Any, Batch.NoOp));

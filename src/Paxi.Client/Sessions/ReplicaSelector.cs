@@ -60,6 +60,8 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// </summary>
     public bool HasNoLeader { get; private set; }
 
+    public HomeZone Home => home;
+
     /// <summary>The replica that gets new commands and refused ones.</summary>
     public int Target { get; private set; } = first;
 
