@@ -16,6 +16,7 @@ using Paxi.Client.Hosting;
 using Paxi.Client.KeyLocks;
 using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
+using Paxi.Shared;
 
 namespace Paxi.Coordination;
 
@@ -49,7 +50,7 @@ internal sealed class LeaseClients : IExtension, IDisposable
     public IPaxiClient For(LeaseSettings settings)
     {
         var config = settings.LeaseConfig;
-        var section = config.HasPath("client") ? ClientSection.Read(config.GetConfig("client")) : null;
+        var section = config.HasPath("client") ? ClientSection.Read(config.GetConfig("client"), "PaxiLease") : null;
         var name = section is null ? "" : JsonSerializer.Serialize(section);
         lock (_gate)
         {

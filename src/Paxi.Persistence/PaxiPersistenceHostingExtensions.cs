@@ -6,18 +6,9 @@ using Paxi.Shared;
 
 namespace Paxi.Persistence;
 
-// The plugins turn off Akka's circuit breaker and replay filter.
-
 /// <summary>Akka.Persistence in Paxi, for Akka.Hosting.</summary>
 public static class PaxiPersistenceHostingExtensions
 {
-    // An open circuit breaker would block the recoveries and deletions that free a full store, and prolong each outage.
-    // The client already limits its queue and the time of each command.
-    private const string PluginSettings = """
-        plugin-dispatcher = akka.actor.default-dispatcher
-        circuit-breaker { max-failures = 2147483647, call-timeout = 2m, reset-timeout = 1s }
-        """;
-
     /// <summary>Adds the journal, the snapshot store and the queries, with replicas that run elsewhere.</summary>
     /// <param name="connectionString">The addresses of some replicas, as <c>HOST:PORT,HOST:PORT</c>.</param>
     /// <exception cref="ArgumentException">The connection string is null or empty.</exception>
@@ -31,9 +22,9 @@ public static class PaxiPersistenceHostingExtensions
     }
 
     /// <summary>
-    /// Adds the journal, the snapshot store and the queries. Without options, they use the replica that <c>WithPaxi</c>
-    /// embeds, or else <c>ConnectionStrings:paxi</c>. The host fails to start if there is no connection, or if the
-    /// protocol has no total order.
+    /// Adds the journal, the snapshot store and the queries. Without options, they use <c>client</c> in the journal's
+    /// HOCON section, or else the replica that <c>WithPaxi</c> embeds, or else <c>ConnectionStrings:paxi</c>. The host
+    /// fails to start if there is no connection, or if the protocol has no total order.
     /// </summary>
     /// <exception cref="ArgumentException">An option is invalid. The message names it.</exception>
     /// <exception cref="InvalidOperationException">The builder already has these plugins.</exception>
@@ -59,25 +50,21 @@ public static class PaxiPersistenceHostingExtensions
             .AddSetup(new StoreConnection.Settings(options))
             .WithJournal(new JournalPlugin(options.IsDefaultPlugin), options.ConfigureJournal)
             .WithSnapshot(new SnapshotPlugin(options.IsDefaultPlugin))
-            .AddHocon($"{PaxiReadJournal.Identifier}.{ClassSetting<ReadJournalProvider>()}", HoconAddMode.Append)
+            .AddHocon(PluginDefaults.All, HoconAddMode.Append)
             .AddStartup((system, _) => StoreConnection.Of(system).CheckAtStartupAsync());
     }
-
-    private static string ClassSetting<T>() => $"class = \"{typeof(T).FullName}, Paxi.Persistence\"";
 
     private sealed class JournalPlugin(bool isDefault) : JournalOptions(isDefault)
     {
         public override string Identifier { get; set; } = "paxi";
 
-        // The replay filter repairs what concurrent writers have stored, which this journal prevents.
-        protected override Config InternalDefaultConfig =>
-            $"{ClassSetting<PaxiJournal>()}\nreplay-filter.mode = \"off\"\n{PluginSettings}";
+        protected override Config InternalDefaultConfig => PluginDefaults.Journal;
     }
 
     private sealed class SnapshotPlugin(bool isDefault) : SnapshotOptions(isDefault)
     {
         public override string Identifier { get; set; } = "paxi";
 
-        protected override Config InternalDefaultConfig => $"{ClassSetting<PaxiSnapshotStore>()}\n{PluginSettings}";
+        protected override Config InternalDefaultConfig => PluginDefaults.SnapshotStore;
     }
 }

@@ -29,10 +29,19 @@ internal sealed class StoreConnection : IExtension
     private StoreConnection(ActorSystem system)
     {
         _system = system;
-        _options = system.Settings.Setup.Get<Settings>() is { HasValue: true } settings
-            ? settings.Value.Options
-            : throw new ConfigurationException("Configure Paxi.Persistence with WithPaxiPersistence of Akka.Hosting.");
-        _connection = _options.Client is null ? _options.Connection ?? ConfiguredConnection(system) : null;
+        var (section, given) = (PluginSection.Read(system.Settings.Config), system.Settings.Setup.Get<Settings>());
+        if (!given.HasValue && section.Connection is null)
+        {
+            throw new ConfigurationException("Paxi.Persistence has no connection to Paxi. "
+                + $"Set {PaxiPersistenceOptions.JournalPluginId}.client.connection-string, "
+                + "or call WithPaxiPersistence of Akka.Hosting.");
+        }
+
+        _options = given.HasValue ? given.Value.Options : new PaxiPersistenceOptions();
+        Prefix = _options.IsPrefixSet ? _options.Prefix : section.Prefix ?? _options.Prefix;
+        _connection = _options.Client is null
+            ? _options.Connection ?? section.Connection ?? ConfiguredConnection(system)
+            : null;
 
         // The caller may be an actor, whose thread must not create another actor system.
         _client = Task.Run(ConnectAsync);
@@ -40,7 +49,7 @@ internal sealed class StoreConnection : IExtension
 
     public RecoveryCriteria Recoveries { get; } = new();
 
-    public string Prefix => _options.Prefix;
+    public string Prefix { get; }
 
     public static StoreConnection Of(ActorSystem system) => system.WithExtension<StoreConnection, Provider>();
 
@@ -136,8 +145,17 @@ internal sealed class StoreConnection : IExtension
 
         var logging = _system.Settings.Setup.Get<LoggerFactorySetup>();
         var client = _connection.Connect(logging.HasValue ? logging.Value.LoggerFactory : null);
-        _system.RegisterOnTermination(client.Dispose);
-        return client;
+        try
+        {
+            _system.RegisterOnTermination(client.Dispose);
+            return client;
+        }
+        catch (InvalidOperationException)
+        {
+            // The actor system has terminated while the client was starting.
+            client.Dispose();
+            throw;
+        }
     }
 
     public sealed class Settings(PaxiPersistenceOptions options) : Setup

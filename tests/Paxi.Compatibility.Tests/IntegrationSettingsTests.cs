@@ -55,9 +55,9 @@ public sealed class IntegrationSettingsTests
     /// <summary>Through the internal reader: a lease would need a cluster with TLS and users for these keys.</summary>
     private static string OptionSetBy(string key, string text, string value)
     {
-        var read = typeof(PaxiLease).Assembly.GetType("Paxi.Coordination.ClientSection", throwOnError: true)!
+        var read = typeof(PaxiLease).Assembly.GetType("Paxi.Shared.ClientSection", throwOnError: true)!
             .GetMethod("Read", BindingFlags.Public | BindingFlags.Static)!;
-        var options = read.Invoke(null, [ConfigurationFactory.ParseString($"{key} = {text}")])!;
+        var options = read.Invoke(null, [ConfigurationFactory.ParseString($"{key} = {text}"), "PaxiLease"])!;
         return Values(nameof(PaxiConnectionOptions), options)
             .Single(line => line.EndsWith($" = {value}", StringComparison.Ordinal)).Split(" = ")[0];
     }

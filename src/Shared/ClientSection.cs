@@ -2,13 +2,14 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Hosting;
 
-namespace Paxi.Coordination;
+namespace Paxi.Shared;
 
-/// <summary>Parses the HOCON section <c>client</c> of an Akka lease into connection options.</summary>
+/// <summary>Parses the HOCON section <c>client</c> of an Akka plugin into connection options.</summary>
 internal static class ClientSection
 {
+    /// <param name="owner">The plugin, for error messages.</param>
     /// <exception cref="ConfigurationException">A key is unknown, or its value is not a string.</exception>
-    public static PaxiConnectionOptions Read(Config client)
+    public static PaxiConnectionOptions Read(Config client, string owner)
     {
         var options = new PaxiConnectionOptions();
         foreach (var (key, value) in client.AsEnumerable())
@@ -57,13 +58,13 @@ internal static class ClientSection
         }
 
         return options;
+
+        string Text(string key, HoconValue value) =>
+            value.IsString() ? value.GetString() : throw Wrong($"{key} must be a string");
+
+        ConfigurationException Wrong(string what) => new($"client.{what} (in the section of {owner})");
     }
 
     private static IEnumerable<KeyValuePair<string, HoconValue>> Entries(Config client, string section) =>
         client.HasPath(section) ? client.GetConfig(section).AsEnumerable() : [];
-
-    private static string Text(string key, HoconValue value) =>
-        value.IsString() ? value.GetString() : throw Wrong($"{key} must be a string");
-
-    private static ConfigurationException Wrong(string what) => new($"client.{what} (in the section of PaxiLease)");
 }

@@ -1,0 +1,74 @@
+using System.Text;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Paxi.Actors.Hosting;
+using Paxi.Shared;
+
+namespace Paxi.Persistence;
+
+/// <summary>The connection and the prefix in the journal's HOCON section, which apply to all plugins.</summary>
+/// <param name="Connection">Null if the section has no <c>client</c>.</param>
+/// <param name="Prefix">Null if the section has no <c>prefix</c>.</param>
+internal sealed record PluginSection(PaxiConnectionOptions? Connection, string? Prefix)
+{
+    private const string Path = PaxiPersistenceOptions.JournalPluginId;
+
+    private static readonly string[] SharedKeys = ["client", "prefix"];
+
+    /// <exception cref="ConfigurationException">A value is invalid, or differs between the plugins.</exception>
+    public static PluginSection Read(Config config)
+    {
+        foreach (var (key, value) in config.Root.GetObject().Items)
+        {
+            RequireSharedValues(config, key, value);
+        }
+
+        return new PluginSection(ReadConnection(config), ReadPrefix(config));
+    }
+
+    private static PaxiConnectionOptions? ReadConnection(Config config) => Find(config, "client") switch
+    {
+        null => null,
+        var client when client.IsObject() => ClientSection.Read(config.GetConfig($"{Path}.client"), Path),
+        _ => throw new ConfigurationException(
+            $"{Path}.client must be a section, such as client.connection-string = \"HOST:PORT\"."),
+    };
+
+    private static string? ReadPrefix(Config config) => Find(config, "prefix") switch
+    {
+        null => null,
+        var prefix when prefix.IsString() && prefix.GetString() is { } text
+            && Encoding.UTF8.GetByteCount(text) <= SafeName.MaxPrefixBytes => text,
+        _ => throw new ConfigurationException(
+            $"{Path}.prefix must be a string of at most {SafeName.MaxPrefixBytes} bytes of UTF-8."),
+    };
+
+    /// <summary>
+    /// A plugin with its own value would store its data elsewhere than its section says. Akka allows a plugin's section
+    /// at any path, so the whole configuration is searched.
+    /// </summary>
+    private static void RequireSharedValues(Config config, string path, HoconValue section)
+    {
+        if (!section.IsObject())
+        {
+            return;
+        }
+
+        var items = section.GetObject().Items;
+        var isPlugin = items.TryGetValue("class", out var type) && type.IsString()
+            && type.GetString()?.StartsWith("Paxi.Persistence.", StringComparison.Ordinal) == true;
+        foreach (var (key, value) in items)
+        {
+            if (isPlugin && SharedKeys.Contains(key) && value.ToString() != Find(config, key)?.ToString())
+            {
+                throw new ConfigurationException($"{path} has its own {key}, but all plugins of Paxi.Persistence "
+                    + $"in an actor system share one. Set it only in {Path}.");
+            }
+
+            RequireSharedValues(config, $"{path}.{key}", value);
+        }
+    }
+
+    private static HoconValue? Find(Config config, string key) =>
+        config.HasPath($"{Path}.{key}") ? config.GetValue($"{Path}.{key}") : null;
+}
