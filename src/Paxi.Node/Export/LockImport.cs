@@ -38,37 +38,52 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send, LockFloor? flo
             return Skip();
         }
 
-        if (isState && LockRecord.Parse(entry.Value) is { } record
-            && await WriteRecordAsync(entry.Key, record)
-                is { Store: not StoreRefusal { Fault: StoreFault.NoOrder or StoreFault.NotBegun } } reply)
+        return isState && LockRecord.Parse(entry.Value) is { } record
+            ? await WriteRecordAsync(entry, record)
+            : await WriteValueAsync(entry, mayReplace: static _ => false);
+    }
+
+    private static bool LacksConditions(Reply reply) =>
+        reply.Store is StoreRefusal { Fault: StoreFault.NoOrder or StoreFault.NotBegun };
+
+    /// <summary>A store without conditions has no fence floor, so it gets the record as it was saved.</summary>
+    private async Task<Reply> WriteRecordAsync(ExportedKey entry, LockRecord record)
+    {
+        var reply = await WriteWithConditionsAsync(entry.Key, record);
+        return LacksConditions(reply) ? await WriteValueAsync(entry, IsEarlierAndReleased) : reply;
+
+        bool IsEarlierAndReleased(ReadOnlyMemory<byte> stored) =>
+            LockRecord.Parse(stored) is { IsHeld: false } released && record.IsAfter(released);
+    }
+
+    /// <param name="mayReplace">Whether the key may be written although it has this value.</param>
+    private async Task<Reply> WriteValueAsync(ExportedKey entry, Func<ReadOnlyMemory<byte>, bool> mayReplace)
+    {
+        var reply = await CompareAndSetAsync(entry, mayReplace);
+        var isOrdinaryData = reply.Outcome == Outcome.Failed && await HasNoLocksAsync();
+        return isOrdinaryData ? await send(new Set(entry.Key, entry.Value)) : reply;
+    }
+
+    private async Task<Reply> CompareAndSetAsync(ExportedKey entry, Func<ReadOnlyMemory<byte>, bool> mayReplace)
+    {
+        var read = await send(new Get(entry.Key) { Mode = ReadMode.Log });
+        if (read.Outcome != Outcome.Done)
         {
-            return reply;
+            return read with { Outcome = Outcome.Failed };
         }
 
-        // The value is not a lock record, or the store has no conditions and therefore has no fence floor.
-        var read = await send(new Get(entry.Key) { Mode = ReadMode.Log });
-        if (read is { Outcome: Outcome.Done, Value: { } stored } && !(isState && Follows(entry.Value, stored)))
+        if (read.Value is { } stored && !mayReplace(stored))
         {
             return Skip();
         }
 
-        var write = read.Outcome == Outcome.Done
-            ? await send(new CompareAndSet(entry.Key, read.Value, entry.Value))
-            : read with { Outcome = Outcome.Failed };
-        if (write.Outcome == Outcome.Failed && await HasNoLocksAsync())
-        {
-            return await send(new Set(entry.Key, entry.Value));
-        }
-
         // A repeated command finds its own value. Any other value is a contender's, which must stay.
+        var write = await send(new CompareAndSet(entry.Key, read.Value, entry.Value));
         var isWritten = write.Swapped || write.Value?.Span.SequenceEqual(entry.Value) == true;
         return write.Outcome == Outcome.Done && !isWritten ? Skip() : write;
     }
 
-    private static bool Follows(byte[] value, ReadOnlyMemory<byte> stored) =>
-        LockRecord.Parse(stored) is { IsHeld: false } released && LockRecord.Parse(value)?.IsAfter(released) == true;
-
-    private async Task<Reply> WriteRecordAsync(string key, LockRecord record)
+    private async Task<Reply> WriteWithConditionsAsync(string key, LockRecord record)
     {
         var raisedFloor = floor?.Of(record.Fence, DateTimeOffset.UtcNow) ?? 0;
         var import = new RecordImport(new KeyLock(key[..^LockWrites.StateSuffix.Length]), record, raisedFloor);
