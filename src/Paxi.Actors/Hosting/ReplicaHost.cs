@@ -34,7 +34,7 @@ internal sealed class ReplicaHost : IReplicaObserver
     private ActorSystem? _system;
     private AkkaTransport? _transport;
     private IActorRef? _addressBookActor;
-    private volatile ReplicaAdmin? _admin;
+    private volatile AdminWireEndpoint? _admin;
 
     /// <param name="store">The open journal.</param>
     /// <param name="hasDirectory">False for a journal that an application has opened itself.</param>
@@ -141,7 +141,8 @@ internal sealed class ReplicaHost : IReplicaObserver
         _addressBookActor = actorOf(
             AddressBookActor.Props(
                 Addresses, (Action<ClusterInfo>)voters.Update + Save, [.. _plan.Contacts, .. _plan.Seeds],
-                stored != 0 ? stored : _plan.ClusterId, (request, from) => ReplicaAdmin.Reply(_admin, request, from),
+                stored != 0 ? stored : _plan.ClusterId,
+                (request, from) => AdminWireEndpoint.Reply(_admin, request, from),
                 hasRest: _self.Rest is not null, _plan.Search),
             AddressBookActor.Name);
         AddressBookActor.Subscribe(system, _addressBookActor);
@@ -149,7 +150,7 @@ internal sealed class ReplicaHost : IReplicaObserver
         Membership = system.HasExtension<Cluster>()
             ? actorOf(MembershipActor.Props(_transport, replica.Links), MembershipActor.Name)
             : null;
-        _admin = new ReplicaAdmin(start, replica.Replica, _self.Remote)
+        _admin = new AdminWireEndpoint(start, replica.Replica, _self.Remote)
         {
             Membership = Membership,
             CurrentEpoch = () => Vote.Epoch,

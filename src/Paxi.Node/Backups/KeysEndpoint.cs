@@ -175,7 +175,7 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         {
             // A role may still be using the original query, so this returns a new one.
             var silence = new KeysQuery(wantsKeys: false);
-            silence.Refuse("the replica does not answer");
+            silence.Refuse(ReplicaAdmin.NoAnswer);
             return silence;
         }
     }

@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Client.Members;
 using Paxi.Client.Sessions;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.Diagnosis;
@@ -13,18 +14,18 @@ using Paxi.Remoting.Configuration;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>A subcommand's connection to a cluster: Akka.Remote for commands, and REST for single replicas.</summary>
+/// <summary>A subcommand's connection to a cluster: a client for commands, and one for single replicas.</summary>
 internal interface IClusterAccess : IAsyncDisposable
 {
     PaxiSettings Settings { get; }
 
-    ReplicaApi Rest { get; }
+    AdminClient Admin { get; }
 
     /// <summary>Whether the only address in the settings is a forwarded Akka.Remote port, without REST.</summary>
     bool IsForwarded { get; }
 
     /// <summary>The channel to the replicas without a REST port; null if there is none.</summary>
-    AdminChannel? Admin { get; }
+    AdminChannel? Channel { get; }
 
     /// <summary>The replica that sent the configuration; null if that came from a file.</summary>
     ReplicaId? Nearest { get; }
@@ -44,10 +45,10 @@ internal interface IClusterAccess : IAsyncDisposable
     /// <exception cref="PaxiFailedException">Nobody listens at the addresses of the cluster.</exception>
     Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation);
 
-    /// <summary>Creates a <see cref="Rest"/> with one timeout for the lookup, the connection and the answer.</summary>
-    ReplicaApi CreateRest(TimeSpan timeout);
+    /// <summary>Creates an <see cref="Admin"/> with one timeout for the lookup, connection and answer.</summary>
+    AdminClient CreateAdmin(TimeSpan timeout);
 
-    /// <summary>Creates a client for REST answers that are too long for <see cref="Rest"/>.</summary>
+    /// <summary>Creates a client for REST answers that are too long for <see cref="Admin"/>.</summary>
     HttpClient CreateHttpClient();
 }
 
@@ -58,8 +59,8 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     /// <summary>The clients, keyed by the replica that each tries first.</summary>
     private readonly Dictionary<ReplicaId, PaxiClient> _clients = [];
 
-    private AdminChannel _admin = new(settings);
-    private ReplicaApi? _rest;
+    private AdminChannel _channel = new(settings);
+    private AdminClient? _admin;
 
     public PaxiSettings Settings { get; private set; } = SystemConfiguration.Check(settings);
 
@@ -67,26 +68,21 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
     public bool IsForwarded { get; init; }
 
-    public AdminChannel? Admin => IsForwarded ? null : _admin;
+    public AdminChannel? Channel => IsForwarded ? null : _channel;
 
-    public ReplicaApi Rest => _rest ??= IsForwarded
+    public AdminClient Admin => _admin ??= IsForwarded
         ? throw NoRest()
-        : new ReplicaApi(CreateHttpClient())
-        {
-            ResolvesFirst = true,
-            Substitute = EmbeddedCall.CreateSubstitute(Admin),
-        };
+        : new AdminClient(new ReplicaApi(CreateHttpClient()) { ResolvesFirst = true }, Channel);
 
     /// <summary>Reads a configuration file, whose replicas may be in actor systems of any name.</summary>
     public static ClusterAccess Load(string? config, SettingsOverrides credentials) =>
         new(SettingsLoader.Load(config, credentials, anySystem: true));
 
-    public ReplicaApi CreateRest(TimeSpan timeout) => IsForwarded
+    public AdminClient CreateAdmin(TimeSpan timeout) => IsForwarded
         ? throw NoRest()
-        : new ReplicaApi(RestClient.Create(new SocketsHttpHandler(), Settings.Access, Settings.Tls), timeout)
-        {
-            Substitute = EmbeddedCall.CreateSubstitute(Admin),
-        };
+        : new AdminClient(
+            new ReplicaApi(RestClient.Create(new SocketsHttpHandler(), Settings.Access, Settings.Tls), timeout),
+            Channel);
 
     public HttpClient CreateHttpClient() => RestClient.Create(
         new SocketsHttpHandler(), Settings.Access, Settings.Tls, connectTimeout: ReplicaApi.CallTimeout);
@@ -102,7 +98,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
         try
         {
             status = await JoinedVoters.IncludeAsync(
-                await ClusterStatus.ReadAsync(Settings, Rest, cancellation), Rest, cancellation);
+                await ClusterStatus.ReadAsync(Settings, Admin, cancellation), Admin, cancellation);
         }
         catch (DeniedException)
         {
@@ -114,10 +110,10 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
             && !current.SequenceEqual(Settings.Replicas))
         {
             // The channel sends the token only to the addresses with which it was created.
-            Rest.Dispose();
-            await _admin.DisposeAsync();
+            Admin.Dispose();
+            await _channel.DisposeAsync();
             Settings = Settings with { Replicas = current };
-            (_rest, _admin) = (null, new(Settings));
+            (_admin, _channel) = (null, new(Settings));
         }
     }
 
@@ -131,7 +127,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
         var limit = timeout > AdminChannel.DefaultTimeout ? timeout : null;
         var info = await ClusterDiscovery.FirstAsync(
-            Settings.Replicas.Select(replica => _admin.DescribeAsync(replica, limit, cancellation)),
+            Settings.Replicas.Select(replica => _channel.DescribeAsync(replica, limit, cancellation)),
             (client as PaxiClient)?.ClusterId);
         return info.ForClient($"replica {info.From}", MachineSettings.Of(Settings));
     }
@@ -172,8 +168,8 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
     public async ValueTask DisposeAsync()
     {
-        _rest?.Dispose();
-        await _admin.DisposeAsync();
+        _admin?.Dispose();
+        await _channel.DisposeAsync();
         foreach (var client in _clients.Values)
         {
             await client.DisposeAsync();

@@ -18,7 +18,7 @@ internal static class ClusterQuotas
 
         try
         {
-            return ReplicaQuota.All(await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation));
+            return ReplicaQuota.All(await ClusterStatus.ReadAsync(cluster.Settings, cluster.Admin, cancellation));
         }
         catch (DeniedException)
         {

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
@@ -15,9 +15,6 @@ namespace Paxi.Node.Diagnosis;
 internal sealed record ClusterStatus(
     string Algorithm, ImmutableArray<ReplicaLine> Replicas, ReplicaId? Leader, Ballot? Ballot)
 {
-    private static readonly JsonSerializerOptions Json =
-        new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
-
     /// <summary>The replicas that have no port for the request.</summary>
     public IReadOnlyList<ReplicaId> Unasked { get; init; } = [];
 
@@ -88,9 +85,9 @@ internal sealed record ClusterStatus(
         && !newest.Voters.Contains(replica.Id);
 
     public static async Task<ClusterStatus> ReadAsync(
-        PaxiSettings settings, ReplicaApi rest, CancellationToken cancellation)
+        PaxiSettings settings, AdminClient admin, CancellationToken cancellation)
     {
-        var answers = await rest.GetAllAsync(settings.Replicas, static _ => "/status", cancellation);
+        var answers = await admin.AskAllAsync(settings.Replicas, AdminCalls.Status, cancellation);
         return Combine(settings.Algorithm, settings.Replicas, answers);
     }
 
@@ -100,16 +97,21 @@ internal sealed record ClusterStatus(
 
     /// <param name="algorithm">What the configuration says.</param>
     /// <param name="replicas">The replicas of the configuration.</param>
-    /// <param name="answers">Their answers to <c>/status</c>, in the same order.</param>
+    /// <param name="answers">Their answers, in the same order.</param>
     public static ClusterStatus Combine(
-        string algorithm, ImmutableArray<ReplicaAddress> replicas, ImmutableArray<RestAnswer> answers) =>
-        Of(algorithm, replicas, [.. answers.Select(Read)]) with
+        string algorithm, ImmutableArray<ReplicaAddress> replicas, ImmutableArray<ReplicaAnswer<NodeStatus>> answers)
+    {
+        var (unasked, unresolved) = (IdsOf(AnswerKind.Unsupported), IdsOf(AnswerKind.LookupTimedOut));
+        var late = answers.Count(static answer => answer.IsLate) + unresolved.Length;
+        return Of(algorithm, replicas, [.. answers.Select(Read)]) with
         {
-            TimedOut = 2 * answers.Count(static answer => answer.IsLate || answer.IsLookupLate)
-                > answers.Count(static answer => !answer.IsUnsupported),
-            Unasked = [.. answers.Where(static answer => answer.IsUnsupported).Select(static answer => answer.Id)],
-            Unresolved = [.. replicas.Where((_, index) => answers[index].IsLookupLate).Select(static one => one.Id)],
+            TimedOut = 2 * late > answers.Length - unasked.Length,
+            Unasked = unasked,
+            Unresolved = unresolved,
         };
+
+        ReplicaId[] IdsOf(AnswerKind kind) => [.. answers.Where(one => one.Kind == kind).Select(static one => one.Id)];
+    }
 
     public static ClusterStatus Of(
         string algorithm, ImmutableArray<ReplicaAddress> replicas,
@@ -133,25 +135,9 @@ internal sealed record ClusterStatus(
         return new ClusterStatus(witness?.Algorithm ?? algorithm, [.. compared], newest?.Leader, newest?.Ballot);
     }
 
-    private static (NodeStatus? Status, string? Problem) Read(RestAnswer answer)
-    {
-        if (answer.Body is null)
-        {
-            return (null, answer.Problem);
-        }
-
-        try
-        {
-            return JsonSerializer.Deserialize<NodeStatus>(answer.Body, Json)
-                is { Id: not null, Members: not null, Roles: not null } status
-                ? (status, null)
-                : (null, "the server at this address is not a Paxi replica");
-        }
-        catch (JsonException)
-        {
-            return (null, "the server at this address is not a Paxi replica");
-        }
-    }
+    private static (NodeStatus? Status, string? Problem) Read(ReplicaAnswer<NodeStatus> answer) =>
+        answer.Value is { } status ? (status, null)
+        : (null, answer.Problem ?? "the server at this address is not a Paxi replica");
 
     /// <summary>Whether the answer belongs to another listed replica, which has taken over the address.</summary>
     private static bool IsDisplaced(ReplicaLine line, ImmutableArray<ReplicaAddress> replicas) => replicas.Any(

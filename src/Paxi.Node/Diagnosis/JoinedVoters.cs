@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
-using Paxi.Node.HttpCommon;
-using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Discovery;
+using Paxi.Node.Administration;
 
 namespace Paxi.Node.Diagnosis;
 
@@ -17,18 +15,18 @@ internal static class JoinedVoters
 
     /// <summary>Adds those voters. It asks all replicas again, so that their lags are comparable.</summary>
     public static async Task<ClusterStatus> IncludeAsync(
-        ClusterStatus status, ReplicaApi rest, CancellationToken cancellation)
+        ClusterStatus status, AdminClient admin, CancellationToken cancellation)
     {
         for (var round = 0; round < MaxRounds; round++)
         {
-            var replicas = await FindAllAsync(status, rest, cancellation);
+            var replicas = await FindAllAsync(status, admin, cancellation);
             if (replicas.SequenceEqual(status.Replicas.Select(static line => line.Replica)))
             {
                 break;
             }
 
             status = ClusterStatus.Combine(
-                status.Algorithm, replicas, await rest.GetAllAsync(replicas, static _ => "/status", cancellation));
+                status.Algorithm, replicas, await admin.AskAllAsync(replicas, AdminCalls.Status, cancellation));
         }
 
         return status;
@@ -36,7 +34,7 @@ internal static class JoinedVoters
 
     /// <summary>The replicas of the status at their current addresses, followed by the other voters.</summary>
     public static async Task<ImmutableArray<ReplicaAddress>> FindAllAsync(
-        ClusterStatus status, ReplicaApi rest, CancellationToken cancellation)
+        ClusterStatus status, AdminClient admin, CancellationToken cancellation)
     {
         var listed = status.Replicas.Select(static line => line.Replica).ToImmutableArray();
 
@@ -55,8 +53,8 @@ internal static class JoinedVoters
             return listed;
         }
 
-        var answer = await rest.GetAsync(newest.Replica, ClusterInfoEndpoint.Path, cancellation);
-        if (answer.Body is null || ClusterInfo.Parse(answer.Body) is not { } info)
+        var answer = await admin.AskAsync(newest.Replica, AdminCalls.Configuration, cancellation);
+        if (answer.Value is not { } info)
         {
             return listed;
         }

@@ -3,9 +3,8 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
-using Paxi.Node.HttpCommon;
-using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
@@ -34,11 +33,11 @@ internal sealed class VoterSettings(IReadOnlyList<ClusterInfo> reports)
 
     /// <summary>Voters that do not answer are left out.</summary>
     public static async Task<VoterSettings> ReadAsync(
-        IEnumerable<ReplicaAddress> voters, ReplicaApi rest, CancellationToken cancellation)
+        IEnumerable<ReplicaAddress> voters, AdminClient admin, CancellationToken cancellation)
     {
         var answers = await Task.WhenAll(
-            voters.Select(voter => rest.GetAsync(voter, ClusterInfoEndpoint.Path, cancellation)));
-        return new([.. answers.Select(static answer => ClusterInfo.Parse(answer.Body ?? "")).OfType<ClusterInfo>()]);
+            voters.Select(voter => admin.AskAsync(voter, AdminCalls.Configuration, cancellation)));
+        return new([.. answers.Select(static answer => answer.Value).OfType<ClusterInfo>()]);
     }
 
     public SettingValues[] FindDifferences() => [.. Keys.Select(ValuesOf).Where(static one => one.Values.Count > 1)];

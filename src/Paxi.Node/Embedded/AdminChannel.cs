@@ -108,7 +108,7 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
     {
         if (!info.ServesAdmin && !info.ServesBackups)
         {
-            throw new AdminException(AdminOutcome.Unsupported, isEmbedded ? OldApplication : RestAnswer.NoHttpAddress);
+            throw new AdminException(AdminOutcome.Unsupported, isEmbedded ? OldApplication : ReplicaApi.NoHttpAddress);
         }
 
         var isForeign = ClusterIdSetting.Read(settings.Section) is > 0 and var expected

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Akka.Actor;
 using Paxi.Actors.Administration;
@@ -12,7 +13,13 @@ namespace Paxi.Node.Embedded;
 /// <summary>A request to an embedded replica has no result. The message is one line for the user.</summary>
 internal sealed class AdminException(AdminOutcome outcome, string reason) : IOException(reason)
 {
+    private const int MaxReasonLength = 1000;
+
     public AdminOutcome Outcome => outcome;
+
+    /// <summary>A reason from a replica, which must not control the terminal.</summary>
+    public static AdminException Reported(AdminOutcome outcome, string reason) =>
+        new(outcome, ValueText.Show(Encoding.UTF8.GetBytes(reason), MaxReasonLength));
 
     public static AdminException TimedOut(AdminOutcome outcome, TimeSpan timeout) =>
         new(outcome, FormattableString.Invariant($"no answer within {timeout.TotalSeconds} s"));
@@ -21,8 +28,6 @@ internal sealed class AdminException(AdminOutcome outcome, string reason) : IOEx
 /// <summary>Sends the requests of <see cref="AdminWire"/> to one process. A request is never repeated.</summary>
 internal sealed class AdminConnection(ActorSystem system, IActorRef roster, ClusterInfo info)
 {
-    private const int MaxReasonLength = 1000;
-
     private static readonly TimeSpan s_checkInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>How the replica described itself.</summary>
@@ -34,7 +39,7 @@ internal sealed class AdminConnection(ActorSystem system, IActorRef roster, Clus
     {
         if (!info.Serves(operation))
         {
-            throw new AdminException(AdminOutcome.Unsupported, RestAnswer.NoHttpAddress);
+            throw new AdminException(AdminOutcome.Unsupported, ReplicaApi.NoHttpAddress);
         }
 
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -63,7 +68,7 @@ internal sealed class AdminConnection(ActorSystem system, IActorRef roster, Clus
     private static T Read<T>(object reply) =>
         reply is not byte[] { Length: > 0 } bytes || !Enum.IsDefined((AdminOutcome)bytes[0]) ? throw new JsonException()
         : (AdminOutcome)bytes[0] == AdminOutcome.Done ? AdminJson.Read<T>(bytes)
-        : throw new AdminException((AdminOutcome)bytes[0], ValueText.Show(bytes.AsSpan(1), MaxReasonLength));
+        : throw AdminException.Reported((AdminOutcome)bytes[0], Encoding.UTF8.GetString(bytes.AsSpan(1)));
 
     /// <summary>A client may not watch a replica's actors, so it polls to notice that the process has ended.</summary>
     private async Task UntilGoneAsync(CancellationToken cancellation)

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
@@ -36,48 +36,31 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
     /// <summary>Whether the request injects or ends a fault.</summary>
     public static bool Changes(RestPath path) => Serves(path.Segment) && path.Segment != "history";
 
-    public async Task HandleAsync(HttpContext context, RestPath path)
+    public Task HandleAsync(HttpContext context, RestPath path) =>
+        path.Segment == "history" && Answers.IsGetOrHead(context.Request.Method)
+            ? HistoryAsync(context, path)
+            : AdminResponse.SendAsync(context, path, Changes(path), () => InjectAsync(path, context.RequestAborted),
+                silence: $"{ReplicaAdmin.NoAnswer}; the fault may or may not be active");
+
+    private async Task<AdminResponse> InjectAsync(RestPath path, CancellationToken cancellation)
     {
-        if (!Answers.Takes(context.Request.Method, Changes(path)))
-        {
-            await Answers.NotAKeyAsync(context, path.Segment, Changes(path));
-            return;
-        }
-
-        if (path.Segment == "history")
-        {
-            await HistoryAsync(context, path);
-            return;
-        }
-
         if (!access.Admin)
         {
-            await Answers.TextAsync(context, StatusCodes.Status403Forbidden,
-                $"fault injection is disabled {Place}; set paxi.admin = on to allow it");
-            return;
+            return AdminResponse.Forbidden($"fault injection is disabled {Place}; set paxi.admin = on to allow it");
         }
 
         if (!TryParse(path, out var faults, out var error))
         {
-            await Answers.TextAsync(context, StatusCodes.Status400BadRequest, error);
-            return;
+            return AdminResponse.Invalid(error);
         }
 
-        try
+        foreach (var fault in faults)
         {
-            foreach (var fault in faults)
-            {
-                await access.Replica.Ask<FaultInjected>(new InjectFault(fault), RequestTimeout, context.RequestAborted);
-            }
+            await new ReplicaAdmin(access.Replica, RequestTimeout, cancellation).InjectAsync(fault);
+        }
 
-            // The body is empty, as in the original Paxi framework.
-            context.Response.ContentLength = 0;
-        }
-        catch (AskTimeoutException)
-        {
-            await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable,
-                "the replica does not answer; the fault may or may not be active");
-        }
+        // The body is empty, as in the original Paxi framework.
+        return AdminResponse.Empty;
     }
 
     private async Task HistoryAsync(HttpContext context, RestPath path)

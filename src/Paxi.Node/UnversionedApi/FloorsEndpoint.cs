@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Epochs.Messages;
@@ -27,6 +28,24 @@ internal sealed record FloorsStatus(
 
     /// <summary>The voters of the epoch, including the old ones of a joint epoch. Empty up to release 0.5.0.</summary>
     public IReadOnlyList<string> Voters { get; init; } = [];
+
+    /// <param name="settings">The section <c>paxi</c>.</param>
+    public static FloorsStatus Of(ReplicaId self, PlacementAnswer answer, Config settings)
+    {
+        var epoch = answer.Epoch;
+        var placement = (epoch.IsJoint ? epoch.PlacementBefore : epoch.Placement) is { } stored
+            ? PlacementDocument.Of(stored)
+            : settings.GetBoolean("grid.rows") ? null
+            : PlacementDocument.Of(PlacementSettings.Read(settings)) with { Rules = [] };
+        return new FloorsStatus(
+            epoch.Number, epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor,
+            settings.GetLong(StoreBodies.RevisionFloorSetting),
+            RaiseFloors.IsPossibleIn(epoch) && epoch.Voters.Contains(self), placement)
+        {
+            RaisesExistingKeys = answer.RaisesExistingKeys,
+            Voters = [.. epoch.Voters.Union(epoch.Before).Select(static voter => voter.ToString())],
+        };
+    }
 
     /// <summary>Null for another text, such as the list of voters with which earlier releases answer.</summary>
     public static FloorsStatus? Parse(string? text)
@@ -57,100 +76,52 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
     public static bool Serves(RestPath path) => path.Parameter(Parameter) is not null
         || (path.Parameter("with") == Parameter && !MembersEndpoint.Changes(path));
 
-    public static string PathOf(RaiseFloors floors) =>
-        FormattableString.Invariant($"/members?{Parameter}={floors.Revision},{floors.Fence}");
-
-    /// <summary>Null if the value of <see cref="Parameter"/> is invalid.</summary>
-    public static RaiseFloors? ChangeOf(string text) =>
-        Array.ConvertAll(text.Split(','), Floor) is [{ } revision, { } fence] ? new RaiseFloors(revision, fence) : null;
-
-    /// <param name="ended">Null if the replica has not answered.</param>
-    public static (int Code, string Text) ResponseTo(ChangeEnded? ended) => ended is { Outcome: ChangeOutcome.Refused }
-        ? (StatusCodes.Status409Conflict, ended.Reason)
-        : (StatusCodes.Status202Accepted, $"requested; {ReadPath} shows the result");
-
-    /// <summary>The body of <see cref="ReadPath"/>.</summary>
-    public static string Format(ReplicaId self, PlacementAnswer answer, Config settings) => JsonSerializer.Serialize(
-        StatusOf(self, answer.Epoch, settings) with { RaisesExistingKeys = answer.RaisesExistingKeys },
-        PlacementDocument.Json);
-
-    public Task HandleAsync(HttpContext context, RestPath path)
-    {
-        var wanted = path.Parameter(Parameter);
-        if (!Answers.Takes(context.Request.Method, changes: wanted is not null))
-        {
-            return Answers.NotAKeyAsync(context, path.Segment, changes: wanted is not null);
-        }
-
-        if (!KnownProtocols.Find(access.Algorithm).Promises.PlacementRules)
-        {
-            return Answers.TextAsync(context, StatusCodes.Status409Conflict,
-                $"the cluster runs {access.Algorithm}, which stores no floors; they need algorithm = wpaxos");
-        }
-
-        if (wanted is null)
-        {
-            return ShowAsync(context);
-        }
-
-        if (ChangeOf(wanted) is not { } floors)
-        {
-            return Answers.TextAsync(context, StatusCodes.Status400BadRequest,
-                $"use /members?{Parameter}=REVISION,FENCE with numbers from 0 to {StoreLimits.MaxBumpedRevision}");
-        }
-
-        return RaiseAsync(context, floors);
-    }
+    public Task HandleAsync(HttpContext context, RestPath path) => AdminResponse.SendAsync(
+        context, path, changes: path.Parameter(Parameter) is not null,
+        () => ServeAsync(new(access.Replica, s_askTimeout, context.RequestAborted), path.Parameter(Parameter)),
+        silence: $"replica {access.Self} did not answer in time");
 
     private static long? Floor(string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var floor)
         && floor <= StoreLimits.MaxBumpedRevision ? floor : null;
 
-    private async Task RaiseAsync(HttpContext context, RaiseFloors floors)
+    private static async Task<AdminResponse> RaiseAsync(ReplicaAdmin admin, RaiseFloors floors)
     {
-        ChangeEnded? ended = null;
+        var warning = ClockFloor.PrecisionWarning("the floor", Math.Max(floors.Revision, floors.Fence));
+        var suffix = warning is null ? "" : $"; warning: {warning}";
         try
         {
-            ended = await access.Replica.Ask<ChangeEnded>(floors, s_askTimeout, context.RequestAborted);
+            if (await admin.ChangeEpochAsync(floors) is { Outcome: ChangeOutcome.Refused } refused)
+            {
+                return AdminResponse.Conflict(refused.Reason + suffix);
+            }
         }
         catch (AskTimeoutException)
         {
             // The replica may still process the request.
         }
 
-        var (code, text) = ResponseTo(ended);
-        var warning = ClockFloor.PrecisionWarning("the floor", Math.Max(floors.Revision, floors.Fence));
-        await Answers.TextAsync(context, code, warning is null ? text : $"{text}; warning: {warning}");
+        return AdminResponse.Accepted($"requested; {ReadPath} shows the result{suffix}");
     }
 
-    private async Task ShowAsync(HttpContext context)
+    /// <param name="wanted">Null to show the floors.</param>
+    private async Task<AdminResponse> ServeAsync(ReplicaAdmin admin, string? wanted)
     {
-        try
+        if (!KnownProtocols.Find(access.Algorithm).Promises.PlacementRules)
         {
-            var answer = await access.Replica.Ask<PlacementAnswer>(
-                PlacementRequest.Instance, s_askTimeout, context.RequestAborted);
-            context.Response.ContentType = "application/json";
-            await context.Response.WriteAsync(Format(access.Self, answer, settings), context.RequestAborted);
+            return AdminResponse.Conflict(
+                $"the cluster runs {access.Algorithm}, which stores no floors; they need algorithm = wpaxos");
         }
-        catch (AskTimeoutException)
-        {
-            await Answers.TextAsync(
-                context, StatusCodes.Status503ServiceUnavailable, $"replica {access.Self} did not answer in time");
-        }
-    }
 
-    private static FloorsStatus StatusOf(ReplicaId self, Epoch epoch, Config settings)
-    {
-        var placement = (epoch.IsJoint ? epoch.PlacementBefore : epoch.Placement) is { } stored
-            ? PlacementDocument.Of(stored)
-            : settings.GetBoolean("grid.rows") ? null
-            : PlacementDocument.Of(PlacementSettings.Read(settings)) with { Rules = [] };
-        return new FloorsStatus(
-            epoch.Number, epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor,
-            settings.GetLong(StoreBodies.RevisionFloorSetting),
-            RaiseFloors.IsPossibleIn(epoch) && epoch.Voters.Contains(self), placement)
+        if (wanted is null)
         {
-            Voters = [.. epoch.Voters.Union(epoch.Before).Select(static voter => voter.ToString())],
-        };
+            var status = FloorsStatus.Of(access.Self, await admin.ReadEpochAsync(), settings);
+            return AdminResponse.Json(JsonSerializer.Serialize(status, PlacementDocument.Json));
+        }
+
+        return Array.ConvertAll(wanted.Split(','), Floor) is [{ } revision, { } fence]
+            ? await RaiseAsync(admin, new RaiseFloors(revision, fence))
+            : AdminResponse.Invalid(
+                $"use /members?{Parameter}=REVISION,FENCE with numbers from 0 to {StoreLimits.MaxBumpedRevision}");
     }
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
@@ -31,7 +32,8 @@ internal static class LeaderTransfer
     {
         try
         {
-            return await access.Replica.Ask<TransferResult>(new TransferLeadership(target), Timeout, cancellation);
+            return await new ReplicaAdmin(access.Replica, Timeout, cancellation)
+                .TransferLeadershipAsync(new TransferLeadership(target));
         }
         catch (AskTimeoutException)
         {
@@ -59,34 +61,28 @@ internal static class LeaderTransfer
         };
 
     /// <summary>Serves <c>/members?leader=ID</c>.</summary>
-    public static async Task<(int Code, string Text)> ServeAsync(
+    public static async Task<AdminResponse> ServeAsync(
         HttpContext context, RestPath path, ReplicaAccess access, MemberChangeAccess changes)
     {
         if (WhyForbidden(context, changes) is { } refusal)
         {
-            return (StatusCodes.Status403Forbidden, refusal);
+            return AdminResponse.Forbidden(refusal);
         }
 
         if (!ReplicaId.TryParse(path.Parameter(Parameter), out var target)
             || (path.Parameter("add") ?? path.Parameter("remove")) is not null)
         {
-            return (StatusCodes.Status400BadRequest,
+            return AdminResponse.Invalid(
                 $"use /members?{Parameter}=ID with an ID of the form zone.node, and without add or remove");
         }
 
         var result = await RequestAsync(access, target, context.RequestAborted);
-        return ResponseTo(result, access.Self, access.Algorithm, target);
-    }
-
-    public static (int Code, string Text) ResponseTo(
-        TransferResult result, ReplicaId self, string algorithm, ReplicaId target)
-    {
-        var code = result.Outcome switch
+        var text = Explain(result, access.Self, access.Algorithm, target);
+        return result.Outcome switch
         {
-            TransferOutcome.Transferred or TransferOutcome.AlreadyLeader => StatusCodes.Status200OK,
-            TransferOutcome.TimedOut => StatusCodes.Status202Accepted,
-            _ => StatusCodes.Status409Conflict,
+            TransferOutcome.Transferred or TransferOutcome.AlreadyLeader => AdminResponse.Ok(text),
+            TransferOutcome.TimedOut => AdminResponse.Accepted(text),
+            _ => AdminResponse.Conflict(text),
         };
-        return (code, Explain(result, self, algorithm, target));
     }
 }

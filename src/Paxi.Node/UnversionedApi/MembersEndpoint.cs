@@ -2,6 +2,7 @@ using System.Globalization;
 using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.Changes;
@@ -44,61 +45,22 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             ? $"a request through a proxy is not local (it has the header {header}): {changes.Refusal()}"
         : null;
 
-    /// <summary>The response to a change that has ended; null if it is done.</summary>
-    public static (int Code, string Text)? FailureOf(ChangeEnded ended) => ended.Outcome switch
-    {
-        ChangeOutcome.Done => null,
-        ChangeOutcome.Refused => (StatusCodes.Status409Conflict, ended.Reason),
-        _ => (StatusCodes.Status503ServiceUnavailable, ended.Reason),
-    };
-
-    public static (int Code, string Text) ResponseTo(ChangeEnded ended) =>
-        FailureOf(ended) ?? (StatusCodes.Status200OK, MembersLine.Format(ended.Epoch.ToEpoch()));
-
     /// <summary>How long to hold the request for a change; null if the parameter <c>wait</c> is invalid.</summary>
     public static TimeSpan? WaitOf(RestPath path, TimeSpan byDefault) =>
         path.Parameter("wait") is not { } wait ? byDefault
         : Number(wait, MaxWaitSeconds) is int seconds and > 0 ? TimeSpan.FromSeconds(seconds)
         : null;
 
-    public async Task HandleAsync(HttpContext context, RestPath path)
-    {
-        if (!Answers.Takes(context.Request.Method, Changes(path)))
+    public Task HandleAsync(HttpContext context, RestPath path) =>
+        AdminResponse.SendAsync(context, path, Changes(path), () =>
         {
-            await Answers.NotAKeyAsync(context, path.Segment, Changes(path));
-            return;
-        }
-
-        if (path.Parameter(LeaderTransfer.Parameter) is not null)
-        {
-            var (code, text) = await LeaderTransfer.ServeAsync(context, path, access, changes);
-            await Answers.TextAsync(context, code, text);
-            return;
-        }
-
-        try
-        {
-            if (!Changes(path) && path.Parameter("lost") is { } zone)
-            {
-                await ReportLossAsync(context, zone);
-                return;
-            }
-
-            if (!Changes(path))
-            {
-                var view =
-                    await access.Replica.Ask<EpochView>(EpochRequest.Instance, RequestTimeout, context.RequestAborted);
-                await Answers.TextAsync(context, StatusCodes.Status200OK, MembersLine.Format(view.ToEpoch()));
-                return;
-            }
-
-            await ChangeAsync(context, path);
-        }
-        catch (AskTimeoutException)
-        {
-            await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, "the replica does not answer");
-        }
-    }
+            var admin = new ReplicaAdmin(access.Replica, RequestTimeout, context.RequestAborted);
+            return path.Parameter(LeaderTransfer.Parameter) is not null
+                ? LeaderTransfer.ServeAsync(context, path, access, changes)
+                : Changes(path) ? ChangeAsync(context, path, admin)
+                : path.Parameter("lost") is { } zone ? ReportLossAsync(admin, zone)
+                : ListAsync(admin);
+        });
 
     private static int? Number(string? text, int max) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= max
@@ -106,7 +68,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             : null;
 
     /// <summary>Null if the parameters are invalid.</summary>
-    public static object? ChangeOf(RestPath path) =>
+    private static object? ChangeOf(RestPath path) =>
         !TryIds(path.Parameter("add"), out var add) || !TryIds(path.Parameter("remove"), out var remove) ? null
         : path.Parameter("upgrade") is { } step
             ? step == "finish" && add.Length + remove.Length == 0 && path.Parameter("accept-loss") is null
@@ -118,53 +80,43 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             ? new RemoveLostZone((ushort)zone, TimeSpan.FromSeconds(seconds))
         : null;
 
-    private async Task ReportLossAsync(HttpContext context, string text)
-    {
-        var answer = Number(text, ushort.MaxValue) is { } zone
-            ? await access.Replica.Ask<object>(new LossQuery((ushort)zone), RequestTimeout, context.RequestAborted)
-            : null;
-        await (answer switch
-        {
-            LossReport report => Answers.TextAsync(context, StatusCodes.Status200OK, report.Text),
-            ChangeEnded { Error: { } error } => Answers.TextAsync(context, StatusCodes.Status409Conflict, error),
-            _ => Answers.TextAsync(context, StatusCodes.Status400BadRequest, "use /members?lost=ZONE with a number"),
-        });
-    }
+    private static async Task<AdminResponse> ListAsync(ReplicaAdmin admin) =>
+        AdminResponse.Ok(MembersLine.Format((await admin.ReadEpochAsync()).Epoch));
 
-    private async Task ChangeAsync(HttpContext context, RestPath path)
+    private static async Task<AdminResponse> ReportLossAsync(ReplicaAdmin admin, string text) =>
+        Number(text, ushort.MaxValue) is { } zone
+            ? AdminResponse.Ok((await admin.ReadLossAsync(new LossQuery((ushort)zone))).Text)
+            : AdminResponse.Invalid("use /members?lost=ZONE with a number");
+
+    private async Task<AdminResponse> ChangeAsync(HttpContext context, RestPath path, ReplicaAdmin admin)
     {
         if (WhyForbidden(context, changes) is { } refusal)
         {
-            await Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal);
-            return;
+            return AdminResponse.Forbidden(refusal);
         }
 
         if (ChangeOf(path) is not { } change)
         {
-            await Answers.TextAsync(context, StatusCodes.Status400BadRequest,
+            return AdminResponse.Invalid(
                 path.Parameter("upgrade") is not null ? "use /members?upgrade=finish, without another change"
                 : path.Parameter("accept-loss") is null
                     ? "use /members?add=ID,ID&remove=ID,ID with IDs of the form zone.node"
                 : $"use /members?accept-loss=ZONE&lock-ttl=S with at most {RemoveLostZone.MaxSeconds} seconds");
-            return;
         }
 
-        if (WaitOf(path, RequestTimeout) is not { } timeout)
+        if (WaitOf(path, RequestTimeout) is not { } wait)
         {
-            await Answers.TextAsync(context, StatusCodes.Status400BadRequest, WaitUsage);
-            return;
+            return AdminResponse.Invalid(WaitUsage);
         }
 
         try
         {
-            var ended = await access.Replica.Ask<ChangeEnded>(change, timeout, context.RequestAborted);
-            var (code, text) = ResponseTo(ended);
-            await Answers.TextAsync(context, code, text);
+            var ended = await admin.ChangeEpochAsync(change, wait);
+            return AdminResponse.FailureOf(ended) ?? AdminResponse.Ok(MembersLine.Format(ended.Epoch.ToEpoch()));
         }
         catch (AskTimeoutException)
         {
-            await Answers.TextAsync(context, StatusCodes.Status202Accepted,
-                "the change is in progress; /members shows the voters");
+            return AdminResponse.Accepted("the change is in progress; /members shows the voters");
         }
     }
 

@@ -1,8 +1,7 @@
+using System.Text;
 using System.Text.Json;
-using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Administration;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
@@ -19,41 +18,19 @@ internal sealed class OwnerEndpoint(ReplicaAccess access)
 
     public static bool Serves(string segment) => segment is "owner";
 
-    public static string Format(string key, KeyOwner owner) =>
-        JsonSerializer.Serialize(new OwnerLine(key, owner.Owner, owner.Ballot), OwnerLine.Json);
+    public Task HandleAsync(HttpContext context, RestPath path) =>
+        AdminResponse.SendAsync(context, path, changes: false, () => ReadAsync(context, path.Parameter("key") ?? ""));
 
-    public async Task HandleAsync(HttpContext context, RestPath path)
+    private async Task<AdminResponse> ReadAsync(HttpContext context, string key)
     {
-        if (!Answers.IsGetOrHead(context.Request.Method))
+        if (Encoding.UTF8.GetByteCount(key) is 0 or > KeyValueStore.MaxKeyBytes || KeyEncoding.IsBinary(key))
         {
-            await Answers.NotAKeyAsync(context, path.Segment);
-            return;
-        }
-
-        var key = path.Parameter("key");
-        var length = System.Text.Encoding.UTF8.GetByteCount(key ?? "");
-        if (length is 0 or > KeyValueStore.MaxKeyBytes || KeyEncoding.IsBinary(key))
-        {
-            await Answers.TextAsync(context, StatusCodes.Status400BadRequest,
+            return AdminResponse.Invalid(
                 $"use /owner?key=K with a key of 1 to {KeyValueStore.MaxKeyBytes} bytes in percent-encoded UTF-8");
-            return;
         }
 
-        try
-        {
-            var answer = await access.Replica.Ask<OwnerAnswer>(new OwnerQuery(new ObjectKey(key!)), RequestTimeout, context.RequestAborted);
-            context.Response.ContentType = "application/json";
-            await context.Response.WriteAsync(Format(key!, KeyOwner.Of(answer)), context.RequestAborted);
-        }
-        catch (AskTimeoutException)
-        {
-            await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, "the replica does not answer");
-        }
+        var admin = new ReplicaAdmin(access.Replica, RequestTimeout, context.RequestAborted);
+        var (owner, ballot) = await admin.ReadOwnerAsync(new ObjectKey(key));
+        return AdminResponse.Json(JsonSerializer.Serialize(new { key, owner, ballot }));
     }
-}
-
-/// <summary>The JSON body of <c>/owner</c>.</summary>
-internal sealed record OwnerLine(string Key, string? Owner, string? Ballot)
-{
-    public static readonly JsonSerializerOptions Json = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 }

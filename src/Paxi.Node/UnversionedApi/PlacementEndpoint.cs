@@ -1,15 +1,11 @@
 using System.Globalization;
 using System.Text.Json;
-using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Messages;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Configuration;
-using Paxi.Shared;
 
 namespace Paxi.Node.UnversionedApi;
 
@@ -38,93 +34,37 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
     public static bool Serves(RestPath path) => path.Parameter(Parameter) is not null
         || (path.Parameter("with") == Parameter && !MembersEndpoint.Changes(path));
 
-    public async Task HandleAsync(HttpContext context, RestPath path)
-    {
-        var basis = path.Parameter(Parameter);
-        if (!Answers.Takes(context.Request.Method, changes: basis is not null))
-        {
-            await Answers.NotAKeyAsync(context, path.Segment, changes: basis is not null);
-            return;
-        }
-
-        try
-        {
-            if (FindUnsupported(access.Algorithm, settings) is { } reason)
-            {
-                await Answers.TextAsync(context, StatusCodes.Status409Conflict, reason);
-                return;
-            }
-
-            var failure = basis is null ? null : await ChangeAsync(context, path);
-            await (failure is var (code, text) ? Answers.TextAsync(context, code, text) : ShowAsync(context));
-        }
-        catch (AskTimeoutException)
-        {
-            await Answers.TextAsync(
-                context, StatusCodes.Status503ServiceUnavailable, $"replica {access.Self} did not answer in time");
-        }
-    }
-
-    /// <summary>Why the cluster can have no placement rules; null if it can.</summary>
-    public static string? FindUnsupported(string algorithm, Config settings)
-    {
-        if (KnownProtocols.Named(algorithm) is not { Promises.PlacementRules: true })
-        {
-            return $"the cluster runs {algorithm}, which has no placement rules; they need algorithm = wpaxos";
-        }
-
-        return settings.GetBoolean("grid.rows")
-            ? "the cluster has grid.rows = on, and placement rules need it off"
-            : null;
-    }
+    public Task HandleAsync(HttpContext context, RestPath path) => AdminResponse.SendAsync(
+        context, path, changes: path.Parameter(Parameter) is not null, () => ServeAsync(context, path),
+        silence: $"replica {access.Self} did not answer in time");
 
     /// <summary>The body of a successful response.</summary>
     public static string Format(Epoch epoch, Config settings) =>
-        JsonSerializer.Serialize(StatusOf(epoch, settings), PlacementDocument.Json);
+        JsonSerializer.Serialize(PlacementStatus.Of(epoch, settings), PlacementDocument.Json);
 
-    /// <summary>Whether the caller of a change has read the voters and rules of this epoch.</summary>
-    public static bool IsBasedOn(RestPath path, Epoch epoch, Config settings)
+    private async Task<AdminResponse> ServeAsync(HttpContext context, RestPath path)
     {
-        // A sweep of deleted keys advances the epoch but keeps the voters and rules, so it is not a conflict.
-        var beforeSweep = epoch.Number - (epoch.Generation.SweptEpoch == epoch.Number ? 1 : 0);
-        var earliest = path.Parameter(DigestParameter) == StatusOf(epoch, settings).Digest() ? 0 : beforeSweep;
-        return long.TryParse(path.Parameter(Parameter), CultureInfo.InvariantCulture, out var seen)
-            && seen >= earliest && seen <= epoch.Number;
-    }
-
-    private async Task ShowAsync(HttpContext context)
-    {
-        var body = Format(await EpochAsync(context), settings);
-        context.Response.ContentType = "application/json";
-        await context.Response.WriteAsync(body, context.RequestAborted);
-    }
-
-    private static PlacementStatus StatusOf(Epoch epoch, Config settings)
-    {
-        var configured = PlacementSettings.Read(settings);
-        var grid = new Placement(configured.ZoneFaults, configured.NodeFaults, []);
-        var newest = PlacedVoters.Of(epoch.Voters, epoch.Placement ?? grid);
-        return new PlacementStatus(
-            epoch.Number, epoch.Identity?.ToString(),
-            epoch.IsJoint ? PlacedVoters.Of(epoch.Before, epoch.PlacementBefore ?? grid) : newest,
-            epoch.IsJoint ? newest : null,
-            epoch.HasPlacement, epoch.HasPlacement && settings.GetTimeSpan("lease.duration") > TimeSpan.Zero)
+        if (PlacementStatus.FindUnsupported(access.Algorithm, settings) is { } reason)
         {
-            Homes = HomeZones.Read(settings).Zones,
-        };
+            return AdminResponse.Conflict(reason);
+        }
+
+        var admin = new ReplicaAdmin(access.Replica, s_askTimeout, context.RequestAborted);
+        var failure = path.Parameter(Parameter) is null ? null : await ChangeAsync(context, path, admin);
+        return failure ?? AdminResponse.Json(Format((await admin.ReadEpochAsync()).Epoch, settings));
     }
 
     /// <returns>Null if the change is complete.</returns>
-    private async Task<(int Code, string Text)?> ChangeAsync(HttpContext context, RestPath path)
+    private async Task<AdminResponse?> ChangeAsync(HttpContext context, RestPath path, ReplicaAdmin admin)
     {
         if (MembersEndpoint.WhyForbidden(context, MemberChanges.Read(settings)) is { } refusal)
         {
-            return (StatusCodes.Status403Forbidden, $"this counts as a membership change, and {refusal}");
+            return AdminResponse.Forbidden($"this counts as a membership change, and {refusal}");
         }
 
         if (MembersEndpoint.WaitOf(path, DefaultWait) is not { } timeout)
         {
-            return (StatusCodes.Status400BadRequest, MembersEndpoint.WaitUsage);
+            return AdminResponse.Invalid(MembersEndpoint.WaitUsage);
         }
 
         Placement placement;
@@ -136,22 +76,14 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
         }
         catch (Exception fault) when (fault is JsonException or UsageException or ArgumentException)
         {
-            return (StatusCodes.Status400BadRequest, fault is not JsonException ? fault.Message
+            return AdminResponse.Invalid(fault is not JsonException ? fault.Message
                 : """POST a body such as {"fz":1,"fn":-1,"rules":[{"prefix":"ca/","zones":[1],"fz":0}]}""");
         }
 
-        var epoch = await EpochAsync(context);
-        if (!IsBasedOn(path, epoch, settings))
-        {
-            return (StatusCodes.Status409Conflict, PlacementChange.Outdated(epoch.Number));
-        }
+        return AdminResponse.FailureOf(await admin.ChangePlacementAsync(placement, WasRead, timeout));
 
-        var ended = await access.Replica.Ask<ChangeEnded>(
-            new ChangePlacement(placement), timeout, context.RequestAborted);
-        return MembersEndpoint.FailureOf(ended);
+        bool WasRead(Epoch epoch) =>
+            long.TryParse(path.Parameter(Parameter), CultureInfo.InvariantCulture, out var seen)
+            && PlacementStatus.IsCurrent(seen, path.Parameter(DigestParameter), epoch, settings);
     }
-
-    private async Task<Epoch> EpochAsync(HttpContext context) =>
-        (await access.Replica.Ask<PlacementAnswer>(PlacementRequest.Instance, s_askTimeout, context.RequestAborted))
-        .Epoch;
 }

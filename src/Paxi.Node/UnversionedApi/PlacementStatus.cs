@@ -1,7 +1,11 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Common;
+using Paxi.Remoting.Configuration;
+using Paxi.Shared;
 
 namespace Paxi.Node.UnversionedApi;
 
@@ -42,6 +46,43 @@ internal sealed record PlacementStatus(
     /// <summary>A hash of the cluster ID, voters and rules, which may stay the same across epochs.</summary>
     public string Digest() => Convert.ToHexStringLower(SHA256.HashData(
         JsonSerializer.SerializeToUtf8Bytes(new { ClusterId, Current, Next }, PlacementDocument.Json)));
+
+    /// <summary>Why the cluster can have no placement rules; null if it can.</summary>
+    public static string? FindUnsupported(string algorithm, Config settings)
+    {
+        if (KnownProtocols.Named(algorithm) is not { Promises.PlacementRules: true })
+        {
+            return $"the cluster runs {algorithm}, which has no placement rules; they need algorithm = wpaxos";
+        }
+
+        return settings.GetBoolean("grid.rows")
+            ? "the cluster has grid.rows = on, and placement rules need it off"
+            : null;
+    }
+
+    public static PlacementStatus Of(Epoch epoch, Config settings)
+    {
+        var configured = PlacementSettings.Read(settings);
+        var grid = new Placement(configured.ZoneFaults, configured.NodeFaults, []);
+        var newest = PlacedVoters.Of(epoch.Voters, epoch.Placement ?? grid);
+        return new PlacementStatus(
+            epoch.Number, epoch.Identity?.ToString(),
+            epoch.IsJoint ? PlacedVoters.Of(epoch.Before, epoch.PlacementBefore ?? grid) : newest,
+            epoch.IsJoint ? newest : null,
+            epoch.HasPlacement, epoch.HasPlacement && settings.GetTimeSpan("lease.duration") > TimeSpan.Zero)
+        {
+            Homes = HomeZones.Read(settings).Zones,
+        };
+    }
+
+    /// <summary>Whether a caller that has read this number and digest knows the epoch's voters and rules.</summary>
+    public static bool IsCurrent(long number, string? digest, Epoch epoch, Config settings)
+    {
+        // A sweep of deleted keys advances the epoch but keeps the voters and rules, so it is not a conflict.
+        var beforeSweep = epoch.Number - (epoch.Generation.SweptEpoch == epoch.Number ? 1 : 0);
+        var earliest = digest == Of(epoch, settings).Digest() ? 0 : beforeSweep;
+        return number >= earliest && number <= epoch.Number;
+    }
 
     /// <summary>Null if the text is not a valid status.</summary>
     public static PlacementStatus? Parse(string text)

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Akka.Actor;
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quotas;
 using Paxi.Node.Common;
@@ -28,50 +28,28 @@ internal sealed class QuotaEndpoint(ReplicaAccess access, MemberChangeAccess cha
     public static bool TryParseSize(string text, out long bytes) =>
         StoreQuota.TryParse(text, out bytes) || text == Default;
 
-    /// <summary>Null if the parameters are invalid.</summary>
-    public static ChangeQuota? ChangeOf(RestPath path) => TryParseSize(path.Parameter("size")!, out var bytes)
-        && long.TryParse(path.Parameter("version"), CultureInfo.InvariantCulture, out var version)
-        ? new ChangeQuota(version, bytes)
-        : null;
+    public Task HandleAsync(HttpContext context, RestPath path) =>
+        AdminResponse.SendAsync(context, path, changes: true, () => ChangeAsync(context, path));
 
-    public static (int Code, string Text) ResponseTo(QuotaChanged changed) => changed.Error is { } error
-        ? (StatusCodes.Status409Conflict, error)
-        : (StatusCodes.Status200OK, "the replica has accepted the change and is passing it to the others");
-
-    public async Task HandleAsync(HttpContext context, RestPath path)
-    {
-        if (!Answers.Takes(context.Request.Method, changes: true))
-        {
-            await Answers.NotAKeyAsync(context, path.Segment, changes: true);
-            return;
-        }
-
-        var (code, text) = await ChangeAsync(context, path);
-        await Answers.TextAsync(context, code, text);
-    }
-
-    private async Task<(int Code, string Text)> ChangeAsync(HttpContext context, RestPath path)
+    private async Task<AdminResponse> ChangeAsync(HttpContext context, RestPath path)
     {
         if (MembersEndpoint.WhyForbidden(context, changes) is { } refusal)
         {
-            return (StatusCodes.Status403Forbidden,
+            return AdminResponse.Forbidden(
                 $"a quota change has the same restrictions as a membership change: {refusal}");
         }
 
-        if (ChangeOf(path) is not { } change)
+        if (!TryParseSize(path.Parameter("size")!, out var bytes)
+            || !long.TryParse(path.Parameter("version"), CultureInfo.InvariantCulture, out var version))
         {
-            return (StatusCodes.Status400BadRequest,
+            return AdminResponse.Invalid(
                 $"use /{Path}?size=SIZE&version=N, with a size such as 2g or {Default}, and N one above the highest "
                 + "quota_version in the /status of the replicas");
         }
 
-        try
-        {
-            return ResponseTo(await access.Replica.Ask<QuotaChanged>(change, Timeout, context.RequestAborted));
-        }
-        catch (AskTimeoutException)
-        {
-            return (StatusCodes.Status503ServiceUnavailable, "the replica does not answer");
-        }
+        var admin = new ReplicaAdmin(access.Replica, Timeout, context.RequestAborted);
+        return await admin.ChangeQuotaAsync(new ChangeQuota(version, bytes)) is { Error: { } error }
+            ? AdminResponse.Conflict(error)
+            : AdminResponse.Ok("the replica has accepted the change and is passing it to the others");
     }
 }

@@ -1,10 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
-using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
 using Paxi.Node.Common;
@@ -34,30 +32,16 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
     public static bool Serves(string segment) => segment is "status" or "health" or "metrics";
 
     /// <summary>The body of <c>/status</c>.</summary>
-    public static string Format(StatusReport report) => JsonSerializer.Serialize(StatusOf(report), Json);
+    public static string Format(StatusReport report) => JsonSerializer.Serialize(NodeStatus.Of(report), Json);
 
-    public async Task HandleAsync(HttpContext context, RestPath path)
-    {
-        if (!Answers.IsGetOrHead(context.Request.Method))
-        {
-            await Answers.NotAKeyAsync(context, path.Segment);
-            return;
-        }
-
-        try
-        {
-            await (path.Segment switch
+    public Task HandleAsync(HttpContext context, RestPath path) =>
+        path.Segment == "metrics" && Answers.IsGetOrHead(context.Request.Method)
+            ? MetricsAsync(context)
+            : AdminResponse.SendAsync(context, path, changes: false, () =>
             {
-                "metrics" => MetricsAsync(context),
-                "health" => HealthAsync(context),
-                _ => StatusAsync(context),
+                var admin = new ReplicaAdmin(access.Replica, StatusTimeout, context.RequestAborted);
+                return path.Segment == "health" ? HealthAsync(context, admin) : StatusAsync(admin);
             });
-        }
-        catch (AskTimeoutException)
-        {
-            await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, "the replica does not answer");
-        }
-    }
 
     /// <summary>Serves <c>/health</c> without the reason, for a caller that lacks the permission to see it.</summary>
     public async Task ProbeAsync(HttpContext context)
@@ -79,56 +63,20 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
         await (metrics?.WriteAsync(context.Response.Body, context.RequestAborted) ?? Task.CompletedTask);
     }
 
-    private async Task HealthAsync(HttpContext context)
+    private async Task<AdminResponse> HealthAsync(HttpContext context, ReplicaAdmin admin)
     {
-        var replica =
-            await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, context.RequestAborted);
-        var status = replica.Parse();
+        var status = (await admin.ReadRolesAsync()).Parse();
         var missing = status.FindProblem(needsLeader: !access.ProposesAnywhere)?.Message;
         if (status.HasVote is { } hasVote)
         {
             context.Response.Headers[VoterHeader] = hasVote ? "true" : "false";
         }
 
-        await Answers.TextAsync(context, missing is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, missing ?? "ok");
+        return missing is null ? AdminResponse.Ok("ok") : AdminResponse.Unavailable(missing);
     }
 
-    private async Task StatusAsync(HttpContext context)
-    {
-        var status = await ReadAsync(context.RequestAborted);
-        context.Response.ContentType = "application/json";
-        await JsonSerializer.SerializeAsync(context.Response.Body, status, Json, context.RequestAborted);
-    }
-
-    private async Task<NodeStatus> ReadAsync(CancellationToken cancellation)
-    {
-        var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusTimeout, cancellation);
-        var members =
-            await access.Membership.Ask<MembershipView>(MembershipQuery.Instance, StatusTimeout, cancellation);
-        return StatusOf(new(access.Algorithm, replica, MemberState.Of(access.Members, members), access.Epoch())
-        {
-            Release = Releases.Own,
-        });
-    }
-
-    private static NodeStatus StatusOf(StatusReport report)
-    {
-        var replica = report.Replica;
-        var status = replica.Parse();
-        return new NodeStatus(
-            replica.Id.ToString(), report.Algorithm, replica.State.ToString().ToLowerInvariant(), replica.Reason,
-            status.Gateway.Leader?.ToString(), status.Gateway.Ballot?.ToString(),
-            [.. report.Members.Select(static one => new MemberStatus(one.Id.ToString(), one.Cluster, one.Reachable))],
-            OwnershipStatus.Of(status),
-            replica.Roles.ToDictionary(
-                role => role.Role,
-                role => (IReadOnlyDictionary<string, string>)role.Values.ToDictionary(StringComparer.Ordinal)))
-        {
-            Release = report.Release,
-            Leaderless = ClusterOrder.IsLeaderless(report.Algorithm),
-            Placement = report.Epoch?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
-        };
-    }
+    private async Task<AdminResponse> StatusAsync(ReplicaAdmin admin) => AdminResponse.Json(
+        Format(await admin.ReadStatusAsync(access.Algorithm, access.Members, access.Membership, access.Epoch)));
 }
 
 /// <summary>The JSON body of <c>/status</c>.</summary>
@@ -155,6 +103,25 @@ internal sealed record NodeStatus(
     /// <summary>Null unless the epoch has one. In a joint epoch, this is the new placement.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public PlacementDocument? Placement { get; init; }
+
+    public static NodeStatus Of(StatusReport report)
+    {
+        var replica = report.Replica;
+        var status = replica.Parse();
+        return new NodeStatus(
+            replica.Id.ToString(), report.Algorithm, replica.State.ToString().ToLowerInvariant(), replica.Reason,
+            status.Gateway.Leader?.ToString(), status.Gateway.Ballot?.ToString(),
+            [.. report.Members.Select(static one => new MemberStatus(one.Id.ToString(), one.Cluster, one.Reachable))],
+            OwnershipStatus.Of(status),
+            replica.Roles.ToDictionary(
+                role => role.Role,
+                role => (IReadOnlyDictionary<string, string>)role.Values.ToDictionary(StringComparer.Ordinal)))
+        {
+            Release = report.Release,
+            Leaderless = ClusterOrder.IsLeaderless(report.Algorithm),
+            Placement = report.Epoch?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
+        };
+    }
 
     /// <summary>Parses a document that a replica has sent. An unknown state counts as stopped.</summary>
     public ParsedStatus Parse() => new ReplicaStatus(

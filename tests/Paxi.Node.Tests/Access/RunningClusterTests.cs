@@ -6,6 +6,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Administration;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Etcd;
 using Paxi.Node.Etcd.Messages;
@@ -147,9 +148,9 @@ public sealed class RunningClusterTests
     private static async Task UntilVerdictAsync(TestCluster cluster, string? cause)
     {
         using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", "scraper") } };
-        using var rest = new ReplicaApi(http);
+        using var admin = new AdminClient(new ReplicaApi(http), channel: null);
         await cluster.UntilAsync(cause ?? "the rules agree", async () =>
-            await ClusterStatus.ReadAsync(cluster.Settings, rest, CancellationToken.None) is { Answering: 3 } status
+            await ClusterStatus.ReadAsync(cluster.Settings, admin, CancellationToken.None) is { Answering: 3 } status
             && ClusterVerdict.OfAccessRules(status)?.Cause == cause
             && AccessCheck.RulesDiffer(status) == (cause is not null));
     }

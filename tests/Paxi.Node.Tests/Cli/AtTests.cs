@@ -60,7 +60,7 @@ public sealed class AtTests : CommandLineSpec
         Assert.Equal(("", 0), (restored.Error, restored.Status));
 
         await using var access = new ClusterAccess(cluster.Settings) { IsForwarded = true };
-        Assert.Throws<ConfigurationException>(() => access.Rest);
+        Assert.Throws<ConfigurationException>(() => access.Admin);
 
         // A joining replica needs the advertised address.
         var discovery = AtOption.Choose(at, null, null, TimeSpan.FromSeconds(100))!;

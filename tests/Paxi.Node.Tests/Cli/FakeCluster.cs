@@ -3,6 +3,7 @@ using System.Net.Http;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Administration;
 using Paxi.Node.Cli;
 using Paxi.Node.Embedded;
 using Paxi.Node.HttpCommon;
@@ -18,7 +19,7 @@ internal sealed class FakeCluster : IClusterAccess
     public FakeCluster(PaxiSettings settings)
     {
         Settings = settings;
-        Rest = new ReplicaApi(new HttpClient(_handler));
+        Admin = new AdminClient(new ReplicaApi(new HttpClient(_handler)), Channel);
         Replica = (port, path) => Store is not null && port == 8181 && path == "/status"
             ? (HttpStatusCode.OK, """{"id":"1.1","algorithm":"paxos","state":"running","members":[],"roles":{}}""")
             : null;
@@ -29,11 +30,11 @@ internal sealed class FakeCluster : IClusterAccess
     /// <summary>The protocol that the replicas report; null for that of the file.</summary>
     public string? Algorithm { get; set; }
 
-    public ReplicaApi Rest { get; }
+    public AdminClient Admin { get; }
 
     public bool IsForwarded => false;
 
-    public AdminChannel? Admin => null;
+    public AdminChannel? Channel => null;
 
     public ReplicaId? Nearest => null;
 
@@ -81,7 +82,7 @@ internal sealed class FakeCluster : IClusterAccess
     public Task<PaxiSettings> DiscoverAsync(IPaxiClient client, TimeSpan? timeout, CancellationToken cancellation) =>
         Task.FromResult(Settings with { Algorithm = Algorithm ?? Settings.Algorithm });
 
-    public ReplicaApi CreateRest(TimeSpan timeout) => new(CreateHttpClient(), timeout);
+    public AdminClient CreateAdmin(TimeSpan timeout) => new(new ReplicaApi(CreateHttpClient(), timeout), Channel);
 
     public HttpClient CreateHttpClient() => new(_handler, disposeHandler: false);
 

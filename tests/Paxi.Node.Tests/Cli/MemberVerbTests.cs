@@ -1,5 +1,7 @@
 using System.Net;
 using Paxi.Actors;
+using Paxi.Actors.Epochs;
+using Paxi.Node.Administration;
 using Paxi.Node.Cli.Cluster;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
@@ -123,20 +125,21 @@ public sealed class MemberVerbTests : CommandLineSpec
     [InlineData(null, false)]
     public async Task The_wait_outlasts_the_timeout_only_during_a_joint_epoch(string? members, bool waits)
     {
-        var (driver, response, polls) = (new ReplicaId(1, 1), new TaskCompletionSource<RestAnswer>(), 0);
+        var (driver, response, polls) = (new ReplicaId(1, 1), new TaskCompletionSource<ReplicaAnswer<Epoch>>(), 0);
         Cluster.Replica = (_, _) =>
         {
             if (++polls == 100)
             {
-                response.SetResult(new RestAnswer(driver, "done", null));
+                response.SetResult(new(driver, AnswerKind.Done, null));
             }
 
             return members is null ? null : (HttpStatusCode.OK, members);
         };
-        var answer = await new ChangeRequest(Cluster, "remove=1.2") { PollInterval = TimeSpan.Zero }
+        var removal = AdminCalls.Remove([new(1, 2)]);
+        var answer = await new ChangeRequest<Epoch>(Cluster, removal) { PollInterval = TimeSpan.Zero }
             .WaitAsync(driver, response.Task, TimeSpan.Zero, CancellationToken.None);
 
-        Assert.Equal((waits, !waits), (answer.Body == "done", answer.IsUndecided));
+        Assert.Equal((waits, !waits), (answer.Kind == AnswerKind.Done, answer.IsUndecided));
     }
 
     [Theory]

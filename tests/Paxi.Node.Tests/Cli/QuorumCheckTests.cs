@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using Akka.Configuration;
 using Paxi.Actors;
+using Paxi.Node.Administration;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
@@ -447,8 +448,9 @@ public sealed class QuorumCheckTests : CommandLineSpec
         private string Access => Reload is null ? ""
             : $""" "control": "on", "same_peers": "{Same}", "different_peers": "{Different}", "reload": "{Reload}" """;
 
-        public RestAnswer Hearing(string id, string peers) =>
-            new(ReplicaId.Parse(id), (this with { Hears = peers }).ToJson(id), null);
+        public ReplicaAnswer<NodeStatus> Hearing(string id, string peers) => new(
+            ReplicaId.Parse(id), AnswerKind.Done, null,
+            AdminCalls.Status.Parse((this with { Hears = peers }).ToJson(id)));
 
         public string ToJson(string id) => $$"""
             {

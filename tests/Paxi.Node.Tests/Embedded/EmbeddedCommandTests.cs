@@ -10,9 +10,11 @@ using Paxi.Actors.Quotas;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Actors.Tests.Security;
+using Paxi.Node.Administration;
 using Paxi.Node.Cli;
 using Paxi.Node.Cli.Cluster;
 using Paxi.Node.Cli.Store;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.Tests.Cli;
 using Paxi.Node.UnversionedApi;
 using Paxi.Protocols;
@@ -90,7 +92,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await using var shop = new Application(1) { Protocol = "wpaxos" };
         await shop.StartAsync();
         await using var access = Open(shop);
-        var replica = await access.Admin!.ConnectAsync(access.Settings.Replicas[0], s_timeout, default);
+        var replica = await access.Channel!.ConnectAsync(access.Settings.Replicas[0], s_timeout, default);
         var change = new PlacementChange(99, new Placement(0, null, []));
 
         Assert.Contains(
@@ -253,7 +255,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await Task.WhenAll(SetAsync(shop, "shop/cart", "tea"), SetAsync(shop, "shop0", "secret"));
         await using var access = ClusterAccess.Load(
             Write("shop.hocon", shop.Hocon), new SettingsOverrides { TokenFile = Write("tenant", "tenant") });
-        var replica = await access.Admin!.ConnectAsync(access.Settings.Replicas[0], s_timeout, default);
+        var replica = await access.Channel!.ConnectAsync(access.Settings.Replicas[0], s_timeout, default);
         var own = new RangeSnapshotRequest("shop/"u8.ToArray(), "shop0"u8.ToArray(), 1, Cursor: null);
 
         var first = await ReadAsync(own);
@@ -262,8 +264,11 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await ExpectFailureAsync("tenant lacks the permission read", own with { End = "shop1"u8.ToArray() });
         await ExpectFailureAsync("tenant lacks the permission read", new { own.Start });
         await ExpectFailureAsync("closed", own with { Start = "shop/a"u8.ToArray(), Cursor = first.Cursor });
-        Assert.NotNull((await access.Rest.GetAsync(access.Settings.Replicas[0], "/owner?key=shop/a", default)).Body);
-        Assert.True((await access.Rest.GetAsync(access.Settings.Replicas[0], "/owner?key=shop0", default)).IsDenied);
+        Assert.NotNull((await ReadOwnerAsync("shop/a")).Value);
+        Assert.Equal(AnswerKind.Denied, (await ReadOwnerAsync("shop0")).Kind);
+
+        Task<ReplicaAnswer<KeyOwner>> ReadOwnerAsync(string key) =>
+            access.Admin.AskAsync(access.Settings.Replicas[0], AdminCalls.Owner(key), default);
 
         Task<RangeSnapshotChunk> ReadAsync(object request) =>
             replica.AskAsync<RangeSnapshotChunk>(AdminOperation.ReadRangeSnapshot, request, s_timeout, default);
@@ -303,20 +308,23 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await using var shop = new Application(1) { Settings = $"epochs.changes = {setting}" };
         await shop.StartAsync();
         await using var access = Open(shop);
-        string[] changes =
-            ["/members?remove=1.9", "/members?upgrade=finish", "/members?leader=1.1", "/_paxi/quota?size=1g&version=1"];
 
-        foreach (var change in changes)
-        {
-            var answer = await access.Rest.GetAsync(access.Settings.Replicas[0], change, default);
-            Assert.Equal((change, forbidsLocal, false), (change, answer.IsForbidden, answer.IsUndecided));
-            Assert.True(forbidsLocal || change == changes[0] || answer.Body is not null, answer.Problem);
-        }
+        await ExpectKindAsync(AdminCalls.Remove([new(1, 9)]), ifAllowed: AnswerKind.Conflict);
+        await ExpectKindAsync(AdminCalls.FinishUpgrade, ifAllowed: AnswerKind.Done);
+        await ExpectKindAsync(AdminCalls.TransferLeadership(new(1, 1)), ifAllowed: AnswerKind.Done);
+        await ExpectKindAsync(AdminCalls.ChangeQuota(version: 1, 1 << 30), ifAllowed: AnswerKind.Done);
 
         Assert.Equal(
             forbidsOthers ? AdminOutcome.Forbidden : AdminOutcome.Done,
             await SendFromElsewhereAsync(shop, AdminOperation.ChangeQuota, new ChangeQuota(2, 0)));
         Assert.Equal(AdminOutcome.Done, await SendFromElsewhereAsync(shop, AdminOperation.ReadStatus, null));
+
+        async Task ExpectKindAsync<T>(AdminCall<T> change, AnswerKind ifAllowed)
+            where T : class
+        {
+            var answer = await access.Admin.AskAsync(access.Settings.Replicas[0], change, default);
+            Assert.True(answer.Kind == (forbidsLocal ? AnswerKind.Forbidden : ifAllowed), $"{change.Path}: {answer}");
+        }
     }
 
     [Fact]
@@ -350,12 +358,13 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         // The request reaches a replica that cannot answer, and then the process ends.
         await PaxiExtension.Get(system).Replica!.Replica.GracefulStop(s_timeout);
         system.EventStream.Subscribe(listener, typeof(Akka.Event.DeadLetter));
-        var sent = new ChangeRequest(access, "remove=1.9").SendAsync(access.Settings.Ids, default);
+        var removal = new ChangeRequest<Epoch>(access, AdminCalls.Remove([new(1, 9)]));
+        var sent = removal.SendAsync(access.Settings.Ids, default);
         await listener.Received.Task.WaitAsync(s_timeout);
         await system.Terminate();
 
-        Assert.Equal(new ChangeResult(ChangeOutcome.Unknown, "connection closed"), await sent);
-        var unsent = await new ChangeRequest(access, "remove=1.9").SendAsync(access.Settings.Ids, default);
+        Assert.Equal(new ChangeResult<Epoch>(ChangeOutcome.Unknown, "connection closed"), await sent);
+        var unsent = await removal.SendAsync(access.Settings.Ids, default);
         Assert.Equal(ChangeOutcome.Refused, unsent.Outcome);
     }
 

@@ -91,8 +91,8 @@ public sealed class DownedNodeTests
         await using var access = new ClusterAccess(cluster.Settings);
         await cluster.UntilAsync("the verdict names the old machine", async () =>
         {
-            var listed = await ClusterStatus.ReadAsync(cluster.Settings, access.Rest, default);
-            var status = await JoinedVoters.IncludeAsync(listed, access.Rest, default);
+            var listed = await ClusterStatus.ReadAsync(cluster.Settings, access.Admin, default);
+            var status = await JoinedVoters.IncludeAsync(listed, access.Admin, default);
             return ClusterVerdict.Of(status, QuorumCheck.Of(status, cluster.Settings.Section)).Line
                 == $"Duplicate replica: a second process with the ID 1.3 runs at {old}. "
                     + "Stop it, and disable its service. If its /health passes, check DNS first: it may be the voter.";
@@ -139,7 +139,7 @@ public sealed class DownedNodeTests
         var token = Path.Combine(cluster.Directory, "token");
         await File.WriteAllTextAsync(token, "m");
         await using var access = ClusterAccess.Load(cluster.ConfigurationFile, new() { TokenFile = token });
-        await Assert.ThrowsAsync<DeniedException>(() => ClusterStatus.ReadAsync(access.Settings, access.Rest, default));
+        await Assert.ThrowsAsync<DeniedException>(() => ClusterStatus.ReadAsync(access.Settings, access.Admin, default));
 
         await access.FollowVotersAsync(default);
 

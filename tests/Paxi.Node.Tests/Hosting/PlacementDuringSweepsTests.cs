@@ -2,6 +2,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Node.Cli;
 using Paxi.Node.Cli.Cluster;
 using Paxi.Node.Cli.Placements;
+using Paxi.Node.UnversionedApi;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -23,11 +24,11 @@ public sealed class PlacementDuringSweepsTests
 
         var (applied, outdated) = (await ChangeAsync("a/"), await ChangeAsync("b/"));
 
-        Assert.True(applied.Outcome == ChangeOutcome.Done, applied.Text);
+        Assert.True(applied.Outcome == ChangeOutcome.Done, applied.Reason);
         Assert.Equal(ChangeOutcome.Refused, outdated.Outcome);
-        Assert.Contains("the cluster is now in epoch", outdated.Text, StringComparison.Ordinal);
+        Assert.Contains("the cluster is now in epoch", outdated.Reason, StringComparison.Ordinal);
 
-        Task<ChangeResult> ChangeAsync(string prefix) =>
+        Task<ChangeResult<PlacementStatus>> ChangeAsync(string prefix) =>
             read.ChangeAsync(access, new Placement(0, null, [new PlacementRule(prefix, [1], 0)]), default);
 
         async Task SweepAsync(string key)

@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Node.Administration;
 using Paxi.Node.Cli;
 using Paxi.Node.Hosting;
 using Paxi.TestKit;
@@ -87,9 +88,9 @@ public sealed class SeedNodeTests : IAsyncLifetime
         var listed = string.Concat(_nodes.Keys.Select(
             zone => $"paxi.address.\"{zone}.1\" = \"akka.tcp://paxi@127.0.0.1:{_ports[zone]}\"\n"));
         await using var cluster = new ClusterAccess(PaxiSettings.Parse("client", listed, SettingsOverrides.None));
-        using var api = cluster.CreateRest(s_timeout);
+        using var api = cluster.CreateAdmin(s_timeout);
 
-        var answers = await api.GetAllAsync(cluster.Settings.Replicas, static _ => "/status", default);
+        var answers = await api.AskAllAsync(cluster.Settings.Replicas, AdminCalls.Status, default);
 
         Assert.Equal([null, null], answers.Select(static answer => answer.Problem));
         var ignored = _nodes[1].Log.Lines.Where(static line => line.Contains("is ignored", StringComparison.Ordinal));

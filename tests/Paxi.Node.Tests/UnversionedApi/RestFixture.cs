@@ -9,6 +9,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
@@ -216,7 +217,7 @@ internal sealed class FakeReplica : ReceiveActor
             log.Add(inject.Fault);
             Sender.Tell(new FaultInjected(inject.Fault));
         });
-        Receive<EpochRequest>(_ => Sender.Tell(Epoch(3)));
+        Receive<PlacementRequest>(_ => Sender.Tell(new PlacementAnswer(Epoch(3).ToEpoch())));
         Receive<RolesRequest>(request => Self.Forward(request.Request));
         Receive<CheckpointRequest>(request => Sender.Tell(request));
         Receive<KeysQuery>(_ => Sender.Tell(new KeysQuery(wantsKeys: true) { Epoch = Epoch(3).ToEpoch() }));

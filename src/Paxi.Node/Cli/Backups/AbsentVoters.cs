@@ -15,7 +15,7 @@ internal static class AbsentVoters
 
         try
         {
-            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Admin, cancellation);
             if (status.Answering == 0)
             {
                 context.Error.WriteLine("warning: The quota and the voters cannot be checked, because no replica "

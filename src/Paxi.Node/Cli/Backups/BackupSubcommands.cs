@@ -405,7 +405,7 @@ internal static class BackupSubcommands
         {
             try
             {
-                return await ListedKeys.FetchAsync(cluster.Settings, cluster.Admin, cancellation);
+                return await ListedKeys.FetchAsync(cluster.Settings, cluster.Channel, cancellation);
             }
             catch (PaxiFailedException few) when (refusal.Fault == StoreFault.NotBegun)
             {

@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Replicas;
 using Paxi.Client.Sessions;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
@@ -39,7 +40,7 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
     /// <summary>Null if the floors can be raised.</summary>
     public FloorsObstacle? Obstacle => CanRaise ? null : FloorsObstacle.Of(Answers);
 
-    private RestAnswer[] Answers { get; init; } = [];
+    private ReplicaAnswer<FloorsStatus>[] Answers { get; init; } = [];
 
     private IEnumerable<KeyValuePair<ReplicaId, FloorsStatus>> Voters =>
         reports.Where(static report => report.Value.CanRaise);
@@ -48,11 +49,10 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
     public static async Task<ClusterFloors> ReadAsync(IClusterAccess cluster, CancellationToken cancellation)
     {
-        RestAnswer[] answers = cluster.IsForwarded ? [] : await Task.WhenAll(cluster.Settings.Replicas
-            .Select(replica => cluster.Rest.GetAsync(replica, FloorsEndpoint.ReadPath, cancellation)));
-        return new(cluster, answers.Select(static answer => (answer.Id, Status: FloorsStatus.Parse(answer.Body)))
-            .Where(static report => report.Status is not null)
-            .ToDictionary(static report => report.Id, static report => report.Status!))
+        var answers = cluster.IsForwarded ? [] : await Task.WhenAll(cluster.Settings.Replicas
+            .Select(replica => cluster.Admin.AskAsync(replica, AdminCalls.Floors, cancellation)));
+        return new(cluster, answers.Where(static answer => answer.Value is not null)
+            .ToDictionary(static answer => answer.Id, static answer => answer.Value!))
         {
             Answers = answers,
         };
@@ -126,8 +126,8 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < timeout;)
         {
             var driver = cluster.Settings.Find(drivers[(int)(clock.Elapsed / s_turn) % drivers.Length]);
-            var answer = await cluster.Rest.GetAsync(driver, FloorsEndpoint.PathOf(wanted), cancellation);
-            refusal = answer.UnlessDenied().IsConflict ? answer.Problem : refusal;
+            var answer = await cluster.Admin.AskAsync(driver, AdminCalls.RaiseFloors(wanted), cancellation);
+            refusal = answer.UnlessDenied().Kind == AnswerKind.Conflict ? answer.Problem : refusal;
             await Task.Delay(s_pollInterval, cancellation);
             var after = await ReadAsync(cluster, cancellation);
             if (after.CanRaise && after.Voters.All(

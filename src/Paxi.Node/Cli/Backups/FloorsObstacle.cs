@@ -27,14 +27,14 @@ internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
     public string Error => $"the floors of revisions and fencing tokens cannot be raised: {Reason}";
 
     /// <param name="answers">Empty behind a forwarded port.</param>
-    public static FloorsObstacle Of(RestAnswer[] answers)
+    public static FloorsObstacle Of(ReplicaAnswer<FloorsStatus>[] answers)
     {
         if (answers is [])
         {
             return new(FloorsObstacleKind.NoPort, "a forwarded port is not enough; use the replicas' own addresses");
         }
 
-        if (Array.Find(answers, static answer => answer.IsDenied) is { } denied)
+        if (Array.Find(answers, static answer => answer.Kind == AnswerKind.Denied) is { } denied)
         {
             return new(FloorsObstacleKind.Denied, denied.Problem!);
         }
@@ -47,25 +47,25 @@ internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
         var problems = string.Join("; ", answers
             .GroupBy(static answer => answer.Problem ?? "it has no vote or no floors", static answer => answer.Id)
             .Select(static alike => $"{string.Join(", ", alike)}: {alike.Key}"));
-        if (answers.Any(static answer => answer.Problem == RestAnswer.NoHttpAddress))
+        if (answers.Any(static answer => answer.Problem == ReplicaApi.NoHttpAddress))
         {
             return new(FloorsObstacleKind.NoHttpAddress, $"{problems}; add the servers' http-address, or use --at");
         }
 
-        return IsMajority(static answer => answer.IsUnsupported)
+        return IsMajority(static answer => answer.Kind == AnswerKind.Unsupported)
             ? new(FloorsObstacleKind.NoPort, problems)
             : new(FloorsObstacleKind.Silence, $"no voter reports them ({problems}); check `paxi status` and that "
                 + "this machine reaches the servers' http-address, and run the command again");
 
-        bool IsMajority(Func<RestAnswer, bool> counts) => answers.Count(counts) > answers.Length / 2;
+        bool IsMajority(Func<ReplicaAnswer<FloorsStatus>, bool> counts) => answers.Count(counts) > answers.Length / 2;
 
-        bool SpeaksForCluster(RestAnswer answer) => FloorsStatus.Parse(answer.Body) switch
+        bool SpeaksForCluster(ReplicaAnswer<FloorsStatus> answer) => answer.Value switch
         {
             // Releases up to 0.4.0 answer with another text.
-            null => answer.Body is not null,
+            null => answer.HasResponded,
 
             // Release 0.5.0 does not say whether it is a voter.
-            { Voters: [] } => IsMajority(static other => other.Body is not null),
+            { Voters: [] } => IsMajority(static other => other.HasResponded),
             var report => report.Voters.Contains(answer.Id.ToString()),
         };
     }

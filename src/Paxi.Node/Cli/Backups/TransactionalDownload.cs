@@ -38,7 +38,7 @@ internal sealed class TransactionalDownload(
     /// <summary>Fetches all keys. Returns null on success, and otherwise why that was not possible.</summary>
     public async Task<string?> FetchAsync(CancellationToken cancellation)
     {
-        if (cluster.Admin is not { } channel)
+        if (cluster.Channel is not { } channel)
         {
             return "the command cannot reach the replicas at their own addresses";
         }

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Administration;
 using Paxi.Node.Cli.Screens;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
@@ -51,14 +51,14 @@ internal static class HistorySubcommands
             var replicas = parsed.GetValue(id) is { } one ? [cluster.Settings.Find(one)] : cluster.Settings.Replicas;
             foreach (var replica in replicas)
             {
-                var answer = (await cluster.Rest.GetAsync(replica, PathOf(name), cancellation)).UnlessDenied();
-                if (TryRead(answer, out var versions, out var problem))
+                var answer = await ReadHistoryAsync(cluster, replica, name, cancellation);
+                if (answer.Value is { } versions)
                 {
-                    PrintHistory(context, name, replica.Id, versions, parsed.GetValue(json));
+                    PrintHistory(context, name, replica.Id, [.. versions], parsed.GetValue(json));
                     return ExitStatus.Good;
                 }
 
-                context.Error.WriteLine($"{context.NameOf("history")}: {replica.Id}: {problem}");
+                context.Error.WriteLine($"{context.NameOf("history")}: {replica.Id}: {answer.Problem}");
             }
 
             return ExitStatus.Failed;
@@ -108,7 +108,8 @@ internal static class HistorySubcommands
         return subcommand;
     }
 
-    private static async Task<(ImmutableArray<ComparedVersions> Compared, ImmutableArray<RestAnswer> Silent)>
+    private static async
+        Task<(ImmutableArray<ComparedVersions> Compared, ImmutableArray<ReplicaAnswer<byte[][]>> Silent)>
         ReadAllAsync(IClusterAccess cluster, string key, CancellationToken cancellation)
     {
         for (var reading = 1; ; reading++)
@@ -119,7 +120,7 @@ internal static class HistorySubcommands
             if (reading == MaxReadings || compared.Length < 2
                 || VersionComparison.Verdict(compared) != Agreement.Unknown)
             {
-                return (compared, [.. read.Select(one => one.Silent).OfType<RestAnswer>()]);
+                return (compared, [.. read.Select(one => one.Silent).OfType<ReplicaAnswer<byte[][]>>()]);
             }
 
             await Task.Delay(BetweenReadings, cancellation);
@@ -130,49 +131,34 @@ internal static class HistorySubcommands
     /// Reads the versions between two reads of the last executed slot. If the slot did not change, the list belongs to
     /// it.
     /// </summary>
-    private static async Task<(ReplicaVersions? Versions, RestAnswer? Silent)> ReadOneAsync(
+    private static async Task<(ReplicaVersions? Versions, ReplicaAnswer<byte[][]>? Silent)> ReadOneAsync(
         IClusterAccess cluster, ReplicaAddress replica, string key, CancellationToken cancellation)
     {
         var before = await ExecutedAsync(cluster, replica, cancellation);
-        var answer = (await cluster.Rest.GetAsync(replica, PathOf(key), cancellation)).UnlessDenied();
-        if (!TryRead(answer, out var versions, out var problem))
+        var answer = await ReadHistoryAsync(cluster, replica, key, cancellation);
+        if (answer.Value is not { } versions)
         {
-            return (null, new RestAnswer(replica.Id, null, problem));
+            return (null, answer);
         }
 
         var after = await ExecutedAsync(cluster, replica, cancellation);
-        return (new ReplicaVersions(replica.Id, versions, before == after ? after : null, before != after), null);
+        return (new ReplicaVersions(replica.Id, [.. versions], before == after ? after : null, before != after), null);
     }
 
     private static async Task<long?> ExecutedAsync(
         IClusterAccess cluster, ReplicaAddress replica, CancellationToken cancellation)
     {
-        var answer = await cluster.Rest.GetAsync(replica, "/status", cancellation);
+        var answer = await cluster.Admin.AskAsync(replica, AdminCalls.Status, cancellation);
         return ClusterStatus.Combine("", [replica], [answer]).Replicas[0].Executed;
     }
 
-    private static string PathOf(string key) => $"/history?key={KeyText.ForUrl(key)}";
-
-    private static bool TryRead(
-        RestAnswer answer, out ImmutableArray<ReadOnlyMemory<byte>> versions, out string problem)
+    private static async Task<ReplicaAnswer<byte[][]>> ReadHistoryAsync(
+        IClusterAccess cluster, ReplicaAddress replica, string key, CancellationToken cancellation)
     {
-        (versions, problem) = ([], answer.Problem ?? "");
-        if (answer.Body is null)
-        {
-            return false;
-        }
-
-        try
-        {
-            var texts = JsonSerializer.Deserialize<string[]>(answer.Body) ?? [];
-            versions = [.. texts.Select(text => new ReadOnlyMemory<byte>(Convert.FromBase64String(text)))];
-            return true;
-        }
-        catch (Exception fault) when (fault is JsonException or FormatException or ArgumentNullException)
-        {
-            problem = "the response is not a version history";
-            return false;
-        }
+        var answer = (await cluster.Admin.AskAsync(replica, AdminCalls.History(key), cancellation)).UnlessDenied();
+        return answer is { HasResponded: true, Value: null }
+            ? answer with { Kind = AnswerKind.Failed, Problem = "the response is not a version history" }
+            : answer;
     }
 
     private static void PrintHistory(

@@ -1,56 +1,46 @@
 using System.Diagnostics;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Administration;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Cluster;
 
-/// <summary>How a <see cref="ChangeRequest"/> ended.</summary>
-/// <param name="Text">The replica's response if the change is done, and otherwise the reason.</param>
-internal sealed record ChangeResult(ChangeOutcome Outcome, string Text)
+/// <summary>How a <see cref="ChangeRequest{T}"/> ended.</summary>
+/// <param name="Reason">Null if the change is done.</param>
+/// <param name="Value">Null unless the change is done, and the response can be read.</param>
+internal sealed record ChangeResult<T>(ChangeOutcome Outcome, string? Reason, T? Value = null)
+    where T : class
 {
     /// <summary>Prints the result, and returns the exit status.</summary>
     /// <param name="advice">What the user can do about an unknown outcome.</param>
-    /// <param name="parse">Reads the response of a change that is done. It returns null for an invalid one.</param>
-    public int Report<T>(CliContext context, string subcommand, string advice, Func<string, T?> parse, Action<T> print)
-        where T : class
+    public int Report(CliContext context, string subcommand, string advice, Action<T> print)
     {
-        if (Outcome == ChangeOutcome.Refused)
+        if (Value is not null)
         {
-            context.Error.WriteLine($"{context.NameOf(subcommand)}: {Text}");
-            return ExitStatus.Failed;
-        }
-
-        if (Outcome == ChangeOutcome.Done && parse(Text) is { } response)
-        {
-            print(response);
+            print(Value);
             return ExitStatus.Good;
         }
 
-        var reason = Outcome == ChangeOutcome.Done ? "the answer cannot be read" : Text;
+        if (Outcome == ChangeOutcome.Refused)
+        {
+            context.Error.WriteLine($"{context.NameOf(subcommand)}: {Reason}");
+            return ExitStatus.Failed;
+        }
+
+        var reason = Reason ?? "the answer cannot be read";
         context.Error.WriteLine($"{context.NameOf(subcommand)}: {reason}; the change may still complete; {advice}");
         return ExitStatus.Undecided;
     }
 }
 
 /// <summary>Requests a change of the voters or of the placement, and waits for its outcome.</summary>
-/// <remarks>
-/// The replica holds the request until the change ends, because only that response has the reason for a refusal. The
-/// replica also decides when a state transfer has stalled. So after the usual timeout, the command keeps waiting for as
-/// long as the replica holds the request and reports a joint epoch.
-/// </remarks>
-/// <param name="query">The parameters of <c>/members</c>, escaped.</param>
-internal sealed class ChangeRequest(IClusterAccess cluster, string query)
+internal sealed class ChangeRequest<T>(IClusterAccess cluster, AdminCall<T> request)
+    where T : class
 {
-    /// <summary>After the timeout, this many successive polls without a running change end the wait.</summary>
-    private const int MaxIdlePolls = 20;
-
-    /// <summary>The JSON to post, if there is any.</summary>
-    public string? Body { get; init; }
-
-    /// <summary>The voters that the change removes. If no response shows the outcome, their absence does.</summary>
-    public ReplicaId[] Removed { get; init; } = [];
+    /// <summary>The result that an epoch shows if no response does; null unless it proves the change.</summary>
+    public Func<Epoch, T?> ResultIn { get; init; } = static _ => null;
 
     /// <summary>How much longer than other changes this one may take.</summary>
     public TimeSpan ExtraTime { get; init; }
@@ -59,66 +49,108 @@ internal sealed class ChangeRequest(IClusterAccess cluster, string query)
 
     /// <param name="drivers">The voters to ask in turn. Each may accept changes only from its own machine.</param>
     /// <exception cref="OperationCanceledException">It was cancelled before anything was requested.</exception>
-    public async Task<ChangeResult> SendAsync(IReadOnlyList<ReplicaId> drivers, CancellationToken cancellation)
+    public async Task<ChangeResult<T>> SendAsync(IReadOnlyList<ReplicaId> drivers, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        var path = FormattableString.Invariant($"/members?{query}&wait={MembersEndpoint.MaxWaitSeconds}");
         var timeout = EpochOptions.Create(cluster.Settings.Section).ChangeTimeout + ExtraTime;
-        using var api = new ReplicaApi(
-            cluster.CreateHttpClient(), TimeSpan.FromSeconds(MembersEndpoint.MaxWaitSeconds) + ReplicaApi.CallTimeout)
+        var longestHold = TimeSpan.FromSeconds(MembersEndpoint.MaxWaitSeconds) + ReplicaApi.CallTimeout;
+
+        // The long timeout is for the outcome, and not for the connection.
+        using var admin = new AdminClient(new ReplicaApi(cluster.CreateHttpClient(), longestHold), cluster.Channel)
         {
-            Substitute = EmbeddedCall.CreateSubstitute(cluster.Admin),
+            ConnectTimeout = null,
         };
         try
         {
-            var answer = await ReplicaApi.AskUntilAllowedAsync(
-                drivers, driver => WaitAsync(driver, Send(driver), timeout, cancellation));
+            var answer = await AdminClient.AskUntilAllowedAsync(drivers, driver => WaitAsync(
+                driver, admin.AskAsync(cluster.Settings.Find(driver), request, cancellation), timeout, cancellation));
             return answer.Problem is { } problem
                 ? new(answer.IsUndecided ? ChangeOutcome.Unknown : ChangeOutcome.Refused, problem)
-                : new(ChangeOutcome.Done, answer.Body!);
+                : new(ChangeOutcome.Done, null, answer.Value);
         }
         catch (OperationCanceledException)
         {
             return new(ChangeOutcome.Unknown, "interrupted");
         }
-
-        Task<RestAnswer> Send(ReplicaId driver) => Body is null
-            ? api.GetAsync(cluster.Settings.Find(driver), path, cancellation)
-            : api.PostAsync(cluster.Settings.Find(driver), path, Body, cancellation);
     }
 
     /// <summary>Waits for the final response to a request that was sent.</summary>
-    public async Task<RestAnswer> WaitAsync(
-        ReplicaId driver, Task<RestAnswer> response, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<ReplicaAnswer<T>> WaitAsync(
+        ReplicaId driver, Task<ReplicaAnswer<T>> response, TimeSpan timeout, CancellationToken cancellation)
     {
-        var clock = Stopwatch.StartNew();
-        for (var idlePolls = 0; idlePolls < MaxIdlePolls;)
+        var limit = new WaitLimit(timeout);
+        var answer = await WaitWhileHeldAsync(driver, response, limit, cancellation);
+        if (answer is { Kind: AnswerKind.InProgress })
+        {
+            answer = await PollAfterEarlyResponseAsync(driver, limit, cancellation);
+        }
+
+        return answer ?? new(driver, AnswerKind.Unknown,
+            FormattableString.Invariant($"{driver} reported no outcome in {limit.Elapsed.TotalSeconds:0} s"));
+    }
+
+    /// <summary>
+    /// The replica holds the request until the change ends, because only that response has the reason for a refusal.
+    /// It also decides when a state transfer has stalled, so a joint epoch extends the wait.
+    /// </summary>
+    /// <returns>Null if the limit is reached.</returns>
+    private async Task<ReplicaAnswer<T>?> WaitWhileHeldAsync(
+        ReplicaId driver, Task<ReplicaAnswer<T>> response, WaitLimit limit, CancellationToken cancellation)
+    {
+        while (!limit.IsReached)
         {
             var pause = Task.Delay(PollInterval, cancellation);
-            var isHeld = await Task.WhenAny(response, pause) != response;
-            if (!isHeld && await response is { IsInProgress: false } answer)
+            if (await Task.WhenAny(response, pause) == response)
             {
-                return answer;
+                return await response;
             }
 
             await pause;
-            if (isHeld && clock.Elapsed < timeout)
+            if (limit.IsOverdue)
             {
-                continue;
+                limit.CountPoll(isChangeRunning: await ReadEpochAsync(driver, cancellation) is { IsJoint: true });
             }
-
-            // Releases up to 0.3.0 hold a request for only 2 s, and later ones for at most an hour.
-            var members = await cluster.Rest.GetAsync(cluster.Settings.Find(driver), "/members", cancellation);
-            var epoch = MembersLine.Parse(members.Body);
-            if (!isHeld && Removed.Length > 0 && epoch is { IsJoint: false } && !epoch.Voters.Intersect(Removed).Any())
-            {
-                return members;
-            }
-
-            idlePolls = clock.Elapsed < timeout || (isHeld && epoch is { IsJoint: true }) ? 0 : idlePolls + 1;
         }
 
-        var problem = FormattableString.Invariant($"{driver} reported no outcome in {clock.Elapsed.TotalSeconds:0} s");
-        return new RestAnswer(driver, null, problem) { IsUndecided = true };
+        return null;
+    }
+
+    /// <summary>Releases up to 0.3.0 hold a request for only 2 s, and later ones for at most an hour.</summary>
+    /// <returns>Null if the limit is reached.</returns>
+    private async Task<ReplicaAnswer<T>?> PollAfterEarlyResponseAsync(
+        ReplicaId driver, WaitLimit limit, CancellationToken cancellation)
+    {
+        while (!limit.IsReached)
+        {
+            await Task.Delay(PollInterval, cancellation);
+            if (await ReadEpochAsync(driver, cancellation) is { IsJoint: false } epoch && ResultIn(epoch) is { } result)
+            {
+                return new(driver, AnswerKind.Done, null, result);
+            }
+
+            limit.CountPoll(isChangeRunning: false);
+        }
+
+        return null;
+    }
+
+    private async Task<Epoch?> ReadEpochAsync(ReplicaId driver, CancellationToken cancellation) =>
+        (await cluster.Admin.AskAsync(cluster.Settings.Find(driver), AdminCalls.Members, cancellation)).Value;
+
+    /// <summary>Ends the wait when, after the timeout, several successive polls have found no running change.</summary>
+    private sealed class WaitLimit(TimeSpan timeout)
+    {
+        private const int MaxIdlePolls = 20;
+
+        private readonly Stopwatch _clock = Stopwatch.StartNew();
+        private int _idlePolls;
+
+        public TimeSpan Elapsed => _clock.Elapsed;
+
+        public bool IsOverdue => Elapsed >= timeout;
+
+        public bool IsReached => _idlePolls >= MaxIdlePolls;
+
+        public void CountPoll(bool isChangeRunning) => _idlePolls = IsOverdue && !isChangeRunning ? _idlePolls + 1 : 0;
     }
 }

@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.HttpCommon;
@@ -156,8 +157,8 @@ internal static class FaultSubcommands
                 var path = request.Seconds is { } seconds
                     ? $"/{subcommand.Name}?t={Number(seconds)}{request.Query}"
                     : request.Query;
-                return Finish(context, subcommand.Name, request,
-                    await cluster.Rest.GetAllAsync(asked, _ => path, cancellation), parsed.GetValue(json));
+                var answers = await cluster.Admin.AskAllAsync(asked, AdminCalls.Fault(path), cancellation);
+                return Finish(context, subcommand.Name, request, answers, parsed.GetValue(json));
             }
             catch (OperationCanceledException)
             {
@@ -178,8 +179,8 @@ internal static class FaultSubcommands
             return cluster.Settings.Replicas;
         }
 
-        var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
-        return await JoinedVoters.FindAllAsync(status, cluster.Rest, cancellation);
+        var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Admin, cancellation);
+        return await JoinedVoters.FindAllAsync(status, cluster.Admin, cancellation);
     }
 
     private static void CheckMember(IClusterAccess cluster, ReplicaId[] ids, ReplicaId id)
@@ -193,7 +194,8 @@ internal static class FaultSubcommands
     }
 
     private static int Finish(
-        CliContext context, string subcommand, Request request, ImmutableArray<RestAnswer> answers, bool json)
+        CliContext context, string subcommand, Request request, ImmutableArray<ReplicaAnswer<Accepted>> answers,
+        bool json)
     {
         var failed = answers.Where(answer => answer.Problem is not null).ToImmutableArray();
         if (failed.Length < answers.Length && !json)

@@ -1,22 +1,23 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
-using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Cluster;
 
 /// <summary><c>leave</c> for a zone that is lost. The replicas track its progress, so it can be repeated.</summary>
-/// <param name="answers">The answers of all replicas to <c>/members</c>.</param>
+/// <param name="answers">The answers of all replicas about the members.</param>
 /// <param name="voters">The voters of the newest epoch; in a joint epoch, the old ones too.</param>
 internal sealed class LostZoneRemoval(
-    CliContext context, IClusterAccess cluster, int zone, IReadOnlyList<RestAnswer> answers, ReplicaId[] voters)
+    CliContext context, IClusterAccess cluster, ushort zone, IReadOnlyList<ReplicaAnswer<Epoch>> answers,
+    ReplicaId[] voters)
 {
     /// <summary>The longest default TTL of any kind of lock, which is that of an Akka lease.</summary>
     private const int SuggestedLockSeconds = 120;
 
     private IEnumerable<ReplicaId> Answering =>
-        answers.Where(static answer => answer.Body is not null).Select(static answer => answer.Id).Intersect(voters);
+        answers.Where(static answer => answer.HasResponded).Select(static answer => answer.Id).Intersect(voters);
 
     private ReplicaId[] Alive => [.. Answering.Where(voter => voter.Zone == zone)];
 
@@ -66,19 +67,17 @@ internal sealed class LostZoneRemoval(
 
         context.Error.WriteLine($"Removing zone {zone}. If writes may be lost, this takes at least {lockSeconds} s, "
             + "so that their locks have ended (--lock-ttl).");
-        var query = FormattableString.Invariant($"accept-loss={zone}&lock-ttl={lockSeconds}");
-        var request = new ChangeRequest(cluster, query)
+        var request = new ChangeRequest<Epoch>(cluster, AdminCalls.RemoveLostZone(zone, lockSeconds))
         {
-            Removed = Array.FindAll(voters, voter => voter.Zone == zone),
+            ResultIn = later => later.Voters.Intersect(voters).Any(voter => voter.Zone == zone) ? null : later,
             ExtraTime = TimeSpan.FromSeconds(2 * lockSeconds),
         };
         var result = await request.SendAsync(Survivors, cancellation);
 
         // Releases up to 0.3.0 ignore the parameters, and list the voters.
-        return result.Outcome == ChangeOutcome.Done
-            && MembersLine.Parse(result.Text)?.Members.Any(voter => voter.Zone == zone) == true
+        return result.Value?.Members.Any(voter => voter.Zone == zone) == true
             ? End(ExitStatus.Failed, NeedsUpgrade("a survivor"))
-            : result.Report(context, "leave", "repeat the command to continue", MembersLine.Parse, print);
+            : result.Report(context, "leave", "repeat the command to continue", print);
     }
 
     private static string NeedsUpgrade(string replica) =>
@@ -87,14 +86,13 @@ internal sealed class LostZoneRemoval(
     /// <returns>Null if the report of possible data loss was printed; otherwise why there is none.</returns>
     private async Task<string?> ReportAsync(CancellationToken cancellation)
     {
-        var answer = await MemberSubcommands.AskAsync(
-            cluster, Survivors, FormattableString.Invariant($"/members?lost={zone}"), cancellation);
-        if (answer.Body is not { } report || MembersLine.Parse(report) is not null)
+        var answer = await MemberSubcommands.AskAsync(cluster, Survivors, AdminCalls.Loss(zone), cancellation);
+        if (answer.Value is not { } report)
         {
             return answer.Problem ?? NeedsUpgrade($"{answer.Id}");
         }
 
-        context.Error.WriteLine(report.TrimEnd());
+        context.Error.WriteLine(report.Text.TrimEnd());
         return null;
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.Changes;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
@@ -31,26 +32,13 @@ internal static class MemberSubcommands
 
     private static Subcommand Members(CliContext context)
     {
-        var (config, json) = (Inputs.Config(), Inputs.Json());
         var subcommand =
             new Subcommand("members", HelpGroup.Inspect, "Show the voters and the current epoch", "paxi members");
-        subcommand.Add(config);
-        subcommand.Add(json);
-        subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
+        return WithSurvey(context, subcommand, (_, found, _) =>
         {
-            var answers = await cluster.Rest.GetAllAsync(
-                cluster.Settings.Replicas, static _ => "/members", cancellation);
-            ReplicaApi.RequireSupport(answers);
-            if (Newest(answers) is not { } newest)
-            {
-                context.Error.WriteLine($"{context.NameOf("members")}: no replica answers");
-                return ExitStatus.Failed;
-            }
-
-            Print(context, newest, parsed.GetValue(json));
-            return ExitStatus.Good;
+            Print(context, found.Epoch, found.IsJson);
+            return Task.FromResult(ExitStatus.Good);
         });
-        return subcommand;
     }
 
     private static Subcommand Leave(CliContext context)
@@ -76,11 +64,11 @@ internal static class MemberSubcommands
         subcommand.Add(zone);
         subcommand.Add(acceptLoss);
         subcommand.Add(lockTtl);
-        return Changes(context, subcommand, async (parsed, found, cancellation) =>
+        return WithSurvey(context, subcommand, async (parsed, found, cancellation) =>
         {
             var (left, voters) = (parsed.GetRequiredValue(zone), found.Epoch.Members);
             ReplicaId[] members = [.. voters.Where(voter => voter.Zone == left)];
-            var lost = new LostZoneRemoval(context, found.Cluster, left, found.Answers, [.. voters]);
+            var lost = new LostZoneRemoval(context, found.Cluster, (ushort)left, found.Answers, [.. voters]);
             if (parsed.GetValue(acceptLoss))
             {
                 return await WithWarningAsync(context, found, members, RemoveLostAsync, cancellation);
@@ -116,7 +104,7 @@ internal static class MemberSubcommands
             Notes = s_notes,
         };
         subcommand.Add(id);
-        return Changes(context, subcommand, (parsed, found, cancellation) =>
+        return WithSurvey(context, subcommand, (parsed, found, cancellation) =>
         {
             var (removed, voters) = (parsed.GetRequiredValue(id), found.Epoch.Members);
             return voters.Contains(removed)
@@ -125,24 +113,23 @@ internal static class MemberSubcommands
         });
     }
 
-    private static Subcommand Changes(
-        CliContext context, Subcommand subcommand, Func<ParseResult, Survey, CancellationToken, Task<int>> change)
+    private static Subcommand WithSurvey(
+        CliContext context, Subcommand subcommand, Func<ParseResult, Survey, CancellationToken, Task<int>> run)
     {
         var (config, json) = (Inputs.Config(), Inputs.Json());
         subcommand.Add(config);
         subcommand.Add(json);
         subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
-            var answers = await cluster.Rest.GetAllAsync(
-                cluster.Settings.Replicas, static _ => "/members", cancellation);
-            ReplicaApi.RequireSupport(answers);
+            var answers = await cluster.Admin.AskAllAsync(cluster.Settings.Replicas, AdminCalls.Members, cancellation);
+            AdminClient.RequireSupport(answers);
             if (Newest(answers) is not { } before)
             {
                 context.Error.WriteLine($"{context.NameOf(subcommand.Name)}: no replica answers");
                 return ExitStatus.Failed;
             }
 
-            return await change(parsed, new Survey(cluster, answers, before, parsed.GetValue(json)), cancellation);
+            return await run(parsed, new Survey(cluster, answers, before, parsed.GetValue(json)), cancellation);
         });
         return subcommand;
     }
@@ -164,19 +151,21 @@ internal static class MemberSubcommands
             return ExitStatus.Failed;
         }
 
-        var request = new ChangeRequest(cluster, $"remove={string.Join(',', removed)}") { Removed = removed };
+        var request = new ChangeRequest<Epoch>(cluster, AdminCalls.Remove(removed))
+        {
+            ResultIn = epoch => epoch.Voters.Intersect(removed).Any() ? null : epoch,
+        };
         return await WithWarningAsync(context, found, removed, SendAsync, cancellation);
 
         async Task<int> SendAsync() => (await request.SendAsync(staying, cancellation)).Report(
-            context, subcommand.Name, "run `paxi members` to check", MembersLine.Parse,
-            epoch => Print(context, epoch, isJson));
+            context, subcommand.Name, "run `paxi members` to check", epoch => Print(context, epoch, isJson));
     }
 
     private static Task<int> WithWarningAsync(
         CliContext context, Survey found, ReplicaId[] removed, Func<Task<int>> remove, CancellationToken cancellation)
     {
         var staying = found.AnsweringVoters.Except(removed).Select(found.Cluster.Settings.Find);
-        return new ToleranceWarning(context, found.Cluster.Rest, [.. staying])
+        return new ToleranceWarning(context, found.Cluster.Admin, [.. staying])
             .AroundAsync(found.Epoch.Members, removed, remove, cancellation);
     }
 
@@ -204,24 +193,22 @@ internal static class MemberSubcommands
         });
     }
 
-    /// <summary>
-    /// Sends the request to one replica after another until one does not forbid it. Each accepts it from its own
-    /// machine, and only the replicas know which of them is local.
-    /// </summary>
-    public static Task<RestAnswer> AskAsync(
-        IClusterAccess cluster, IReadOnlyList<ReplicaId> replicas, string path, CancellationToken cancellation) =>
-        ReplicaApi.AskUntilAllowedAsync(
-            replicas, replica => cluster.Rest.GetAsync(cluster.Settings.Find(replica), path, cancellation));
+    /// <inheritdoc cref="AdminClient.AskUntilAllowedAsync"/>
+    public static Task<ReplicaAnswer<T>> AskAsync<T>(
+        IClusterAccess cluster, IReadOnlyList<ReplicaId> ids, AdminCall<T> request, CancellationToken cancellation)
+        where T : class => AdminClient.AskUntilAllowedAsync(
+        ids, id => cluster.Admin.AskAsync(cluster.Settings.Find(id), request, cancellation));
 
-    private static Epoch? Newest(IEnumerable<RestAnswer> answers) =>
-        answers.Select(static answer => MembersLine.Parse(answer.Body)).MaxBy(static epoch => epoch?.Number ?? 0);
+    private static Epoch? Newest(IEnumerable<ReplicaAnswer<Epoch>> answers) =>
+        answers.Select(static answer => answer.Value).MaxBy(static epoch => epoch?.Number ?? 0);
 
-    /// <summary>What a subcommand knows before it requests a change.</summary>
+    /// <summary>What the replicas report about the members, before any change.</summary>
     /// <param name="Epoch">The newest epoch among the answers.</param>
-    private sealed record Survey(IClusterAccess Cluster, IReadOnlyList<RestAnswer> Answers, Epoch Epoch, bool IsJson)
+    private sealed record Survey(
+        IClusterAccess Cluster, IReadOnlyList<ReplicaAnswer<Epoch>> Answers, Epoch Epoch, bool IsJson)
     {
         public IEnumerable<ReplicaId> AnsweringVoters => Answers
-            .Where(static answer => MembersLine.Parse(answer.Body)?.Members.Contains(answer.Id) == true)
+            .Where(static answer => answer.Value?.Members.Contains(answer.Id) == true)
             .Select(static answer => answer.Id);
     }
 }

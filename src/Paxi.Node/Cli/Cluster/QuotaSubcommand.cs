@@ -1,7 +1,7 @@
 using Paxi.Actors.Quotas;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
-using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Cluster;
@@ -41,7 +41,7 @@ internal static class QuotaSubcommand
         subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var wanted = ReadSize(parsed.GetValue(size), parsed.GetValue(unit));
-            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Admin, cancellation);
             return wanted is { } bytes
                 ? await ChangeAsync(context, cluster, status, bytes, parsed.GetValue(json), cancellation)
                 : Print(context, status, parsed.GetValue(json));
@@ -70,12 +70,11 @@ internal static class QuotaSubcommand
 
         var replicas = ReplicaQuota.All(status);
         var version = replicas.Max(static replica => replica.Version) + 1;
-        var size = bytes == 0 ? QuotaEndpoint.Default : Answers.Number(bytes);
-        var path = FormattableString.Invariant($"/{QuotaEndpoint.Path}?size={size}&version={version}");
+        var request = AdminCalls.ChangeQuota(version, bytes);
         try
         {
             var answer = await MemberSubcommands.AskAsync(
-                cluster, [.. replicas.Select(static replica => replica.Id)], path, cancellation);
+                cluster, [.. replicas.Select(static replica => replica.Id)], request, cancellation);
             if (answer.Problem is { } problem)
             {
                 return answer.IsUndecided ? Fail(context, ExitStatus.Undecided, $"{problem}; {MayComplete}")
@@ -85,7 +84,7 @@ internal static class QuotaSubcommand
             for (var poll = 0; poll < MaxPolls; poll++)
             {
                 await Task.Delay(PollInterval, cancellation);
-                status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+                status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Admin, cancellation);
                 if (HoldsForMajority(status, replica => replica.Version >= version && replica.Set == bytes))
                 {
                     WarnAboveDefault(context, status);

@@ -1,13 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Core.Status;
+using Paxi.Node.Administration;
 using Paxi.Node.Cli.Screens;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
-using Paxi.Node.HttpCommon;
-using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Cluster;
 
@@ -51,9 +49,9 @@ internal static class StatusSubcommands
         subcommand.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var only = parsed.GetValue(id);
-            using var rest = parsed.GetValue(timeout) is { } limit ? cluster.CreateRest(limit) : null;
-            var listed = await ClusterStatus.ReadAsync(cluster.Settings, rest ?? cluster.Rest, cancellation);
-            var all = await JoinedVoters.IncludeAsync(listed, rest ?? cluster.Rest, cancellation);
+            using var timed = parsed.GetValue(timeout) is { } limit ? cluster.CreateAdmin(limit) : null;
+            var listed = await ClusterStatus.ReadAsync(cluster.Settings, timed ?? cluster.Admin, cancellation);
+            var all = await JoinedVoters.IncludeAsync(listed, timed ?? cluster.Admin, cancellation);
             var quorum = parsed.GetValue(check) ? QuorumCheck.Of(all, cluster.Settings.Section) : null;
             var status = all;
             if (only is { } one)
@@ -68,7 +66,7 @@ internal static class StatusSubcommands
             }
 
             var remarks = only is null && !all.HasSeveralClusters
-                ? await ReadRemarksAsync(all, rest ?? cluster.Rest, cancellation)
+                ? await ReadRemarksAsync(all, timed ?? cluster.Admin, cancellation)
                 : null;
             if (parsed.GetValue(json))
             {
@@ -151,11 +149,11 @@ internal static class StatusSubcommands
     }
 
     private static async Task<StatusRemarks> ReadRemarksAsync(
-        ClusterStatus status, ReplicaApi rest, CancellationToken cancellation)
+        ClusterStatus status, AdminClient admin, CancellationToken cancellation)
     {
         var voters = status.Replicas.Where(line => line.Status is not null && !status.LacksVote(line))
             .Select(static line => line.Replica);
-        return new StatusRemarks(status, await VoterSettings.ReadAsync(voters, rest, cancellation));
+        return new StatusRemarks(status, await VoterSettings.ReadAsync(voters, admin, cancellation));
     }
 
     /// <summary>Prints the problems that the table of replicas does not show.</summary>
@@ -192,7 +190,7 @@ internal static class StatusSubcommands
         subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
-            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Admin, cancellation);
             var (owner, ballot) = (status.Leader?.ToString(), status.Ballot?.ToString());
             if (owner is null && status.Answering > 0)
             {
@@ -243,33 +241,11 @@ internal static class StatusSubcommands
     private static async Task<(string? Owner, string? Ballot)> FindOwnerAsync(
         IClusterAccess cluster, string key, CancellationToken cancellation)
     {
-        var answers = await cluster.Rest.GetAllAsync(
-            cluster.Settings.Replicas, _ => $"/owner?key={Uri.EscapeDataString(key)}", cancellation);
-        ReplicaApi.RequireSupport(answers);
-        OwnerLine? best = null;
-        foreach (var answer in answers)
-        {
-            if (Read(answer) is { Owner: not null } line && (best is null || BallotOf(line) > BallotOf(best)))
-            {
-                best = line;
-            }
-        }
-
+        var request = AdminCalls.Owner(key);
+        var answers = await cluster.Admin.AskAllAsync(cluster.Settings.Replicas, request, cancellation);
+        AdminClient.RequireSupport(answers);
+        var best = answers.Select(static answer => answer.Value).Where(static known => known?.Owner is not null)
+            .MaxBy(static known => Ballot.TryParse(known!.Ballot, out var ballot) ? ballot : Ballot.Zero);
         return (best?.Owner, best?.Ballot);
     }
-
-    private static OwnerLine? Read(RestAnswer answer)
-    {
-        try
-        {
-            return answer.Body is { } body ? JsonSerializer.Deserialize<OwnerLine>(body, OwnerLine.Json) : null;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
-
-    private static Ballot BallotOf(OwnerLine line) =>
-        Ballot.TryParse(line.Ballot, out var ballot) ? ballot : Ballot.Zero;
 }

@@ -2,10 +2,9 @@ using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
-using Paxi.Node.HttpCommon;
-using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Cluster;
 
@@ -14,13 +13,13 @@ namespace Paxi.Node.Cli.Cluster;
 /// could not be replaced.
 /// </summary>
 /// <param name="staying">The voters that answer and are not removed.</param>
-internal sealed class ToleranceWarning(CliContext context, ReplicaApi rest, ReplicaAddress[] staying)
+internal sealed class ToleranceWarning(CliContext context, AdminClient admin, ReplicaAddress[] staying)
 {
     /// <param name="remove">Performs the removal, and returns the exit status.</param>
     public async Task<int> AroundAsync(
         ImmutableArray<ReplicaId> voters, ReplicaId[] removed, Func<Task<int>> remove, CancellationToken cancellation)
     {
-        var settings = (await VoterSettings.ReadAsync(staying, rest, cancellation)).Newest;
+        var settings = (await VoterSettings.ReadAsync(staying, admin, cancellation)).Newest;
         if (settings is null || KnownProtocols.Named(settings.Algorithm) is not { } protocol)
         {
             return await remove();
@@ -61,9 +60,9 @@ internal sealed class ToleranceWarning(CliContext context, ReplicaApi rest, Repl
         IProtocol protocol, PaxiSettings settings, ImmutableArray<ReplicaId> voters, CancellationToken cancellation)
     {
         var answers = protocol.Promises.PlacementRules
-            ? await Task.WhenAll(staying.Select(one => rest.GetAsync(one, PlacementEndpoint.ReadPath, cancellation)))
+            ? await Task.WhenAll(staying.Select(one => admin.AskAsync(one, AdminCalls.Placement, cancellation)))
             : [];
-        var placement = answers.Select(static answer => PlacementStatus.Parse(answer.Body ?? ""))
+        var placement = answers.Select(static answer => answer.Value)
             .MaxBy(static status => status?.Epoch)?.Current.Read().Placement;
         return FaultTolerance.AtBest(protocol, settings.Section, voters, placement);
     }

@@ -1,9 +1,8 @@
 using Paxi.Actors;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
-using Paxi.Node.Compatibility;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.HttpCommon;
-using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Cli.Cluster;
 
@@ -34,7 +33,7 @@ internal static class TransferLeaderSubcommand
         subcommand.RunsOnReplicas(context, config, async (parsed, cluster, cancellation) =>
         {
             var target = parsed.GetRequiredValue(id);
-            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Admin, cancellation);
             if (status.Answering == 0)
             {
                 return Fail(context, ExitStatus.Failed, "no replica answers");
@@ -54,9 +53,9 @@ internal static class TransferLeaderSubcommand
             cancellation.ThrowIfCancellationRequested();
             try
             {
-                var answer = await cluster.Rest.GetAsync(
-                    asked.Replica, $"/members?{LeaderTransfer.Parameter}={target}", cancellation);
-                return answer.IsForbidden && status.Leader is not null
+                var answer = await cluster.Admin.AskAsync(
+                    asked.Replica, AdminCalls.TransferLeadership(target), cancellation);
+                return answer.Kind == AnswerKind.Forbidden && status.Leader is not null
                     ? Fail(context, ExitStatus.Failed, $"the leader {status.Leader} refused: {answer.Problem}")
                     : Report(context, answer, target, parsed.GetValue(json));
             }
@@ -77,7 +76,7 @@ internal static class TransferLeaderSubcommand
         }
     }
 
-    private static int Report(CliContext context, RestAnswer answer, ReplicaId target, bool isJson)
+    private static int Report(CliContext context, ReplicaAnswer<LeaderMove> answer, ReplicaId target, bool isJson)
     {
         if (answer.Problem is { } problem)
         {
@@ -86,14 +85,14 @@ internal static class TransferLeaderSubcommand
                 : Fail(context, ExitStatus.Failed, problem);
         }
 
-        var text = answer.Body!.Trim();
-        if (OldReplicas.IsVoterList(text))
+        if (answer.Kind == AnswerKind.Outdated)
         {
             return Fail(context, ExitStatus.Failed,
                 $"replica {answer.Id} runs release 0.2.0 or earlier, which cannot transfer leadership; upgrade it");
         }
 
-        if (text != LeaderTransfer.Success(target))
+        var (isDone, text) = answer.Value!;
+        if (!isDone)
         {
             return Fail(context, ExitStatus.Undecided, $"{ValueText.Escape(text)}; {Check}");
         }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
@@ -44,16 +45,15 @@ internal static class UpgradeSubcommand
 
             var result = await RunAsync(cluster, finishes: word is not null, cancellation);
             return result.Report(
-                context, Name, "run the command again", static text => text,
-                text => Print(context, text, parsed.GetValue(json)));
+                context, Name, "run the command again", text => Print(context, text, parsed.GetValue(json)));
         });
         return subcommand;
     }
 
-    private static async Task<ChangeResult> RunAsync(
+    private static async Task<ChangeResult<string>> RunAsync(
         IClusterAccess cluster, bool finishes, CancellationToken cancellation)
     {
-        var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
+        var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Admin, cancellation);
         if (status.VotersOfOtherReleases is [_, ..] others)
         {
             return new(ChangeOutcome.Refused, $"every voter must run {Releases.Own}, the release of this command: "
@@ -64,7 +64,7 @@ internal static class UpgradeSubcommand
         var unfinished = status.VotersWithoutWriteLimits;
         if (unfinished is [] && status.NewestEpoch?.Epoch.Level >= Epoch.HighestLevel)
         {
-            return new(ChangeOutcome.Done, $"{upgraded} at the newest feature level, so there is nothing to finish.");
+            return Done($"{upgraded} at the newest feature level, so there is nothing to finish.");
         }
 
         var drivers = unfinished is [] ? status.UpgradedVoters : unfinished;
@@ -72,8 +72,7 @@ internal static class UpgradeSubcommand
         {
             return KnownProtocols.Named(status.Algorithm) is { Promises.PlacementRules: true }
                 ? new(ChangeOutcome.Refused, "no voter reports its feature level yet; wait until they have started")
-                : new(ChangeOutcome.Done,
-                    $"{upgraded}, and {ValueText.Escape(status.Algorithm)} has nothing to finish.");
+                : Done($"{upgraded}, and {ValueText.Escape(status.Algorithm)} has nothing to finish.");
         }
 
         if (!finishes)
@@ -82,10 +81,12 @@ internal static class UpgradeSubcommand
                 + $"When you no longer need a rollback, run `paxi {Name} {Finish}`");
         }
 
-        var result = await new ChangeRequest(cluster, $"upgrade={Finish}") { Body = "" }
-            .SendAsync(drivers, cancellation);
-        return result.Outcome == ChangeOutcome.Done ? new(ChangeOutcome.Done, "The upgrade is finished.") : result;
+        var result =
+            await new ChangeRequest<Epoch>(cluster, AdminCalls.FinishUpgrade).SendAsync(drivers, cancellation);
+        return result.Reason is null ? Done("The upgrade is finished.") : new(result.Outcome, result.Reason);
     }
+
+    private static ChangeResult<string> Done(string text) => new(ChangeOutcome.Done, null, text);
 
     private static string Describe((ReplicaId Id, string? Release)[] voters) => string.Join(
         "; ",

@@ -1,6 +1,6 @@
-using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Administration;
 using Paxi.Node.Cli.Cluster;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
@@ -18,21 +18,15 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
     /// <exception cref="NoAnswerException">No replica reports a placement. The message says why.</exception>
     public static async Task<ClusterPlacement> ReadAsync(IClusterAccess cluster, CancellationToken cancellation)
     {
-        var answers = await cluster.Rest.GetAllAsync(
-            cluster.Settings.Replicas, static _ => PlacementEndpoint.ReadPath, cancellation);
-        ReplicaApi.RequireSupport(answers);
-
-        // Earlier releases ignore the parameter, and list the voters.
-        var outdated = answers
-            .Where(static answer => MembersLine.Parse(answer.Body) is not null)
-            .Select(static answer => answer.Id).ToArray();
-        var reports = answers.Where(static answer => answer.Body is not null)
-            .Select(static answer => (answer.Id, Status: PlacementStatus.Parse(answer.Body!)))
-            .Where(static report => report.Status is not null)
-            .ToDictionary(static report => report.Id, static report => report.Status!);
+        var answers = await cluster.Admin.AskAllAsync(cluster.Settings.Replicas, AdminCalls.Placement, cancellation);
+        AdminClient.RequireSupport(answers);
+        ReplicaId[] outdated =
+            [.. answers.Where(static answer => answer.Kind == AnswerKind.Outdated).Select(static answer => answer.Id)];
+        var reports = answers.Where(static answer => answer.Value is not null)
+            .ToDictionary(static answer => answer.Id, static answer => answer.Value!);
         if (reports.Values.MaxBy(static status => status.Epoch) is not { } newest)
         {
-            throw new NoAnswerException(answers.FirstOrDefault(static answer => answer.IsConflict)?.Problem
+            throw new NoAnswerException(answers.FirstOrDefault(static one => one.Kind == AnswerKind.Conflict)?.Problem
                 ?? (outdated.Length > 0 ? UpgradeFirst(outdated)
                     : $"no replica answers ({answers[0].Id}: {answers[0].Problem ?? "not a Paxi replica"})"));
         }
@@ -61,12 +55,10 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
         : null;
 
     /// <summary>Requests the change, and waits for its outcome.</summary>
-    public Task<ChangeResult> ChangeAsync(IClusterAccess cluster, Placement wanted, CancellationToken cancellation) =>
-        new ChangeRequest(cluster, $"{PlacementEndpoint.Parameter}={Answers.Number(Status.Epoch)}"
-            + $"&{PlacementEndpoint.DigestParameter}={Status.Digest()}")
-        {
-            Body = JsonSerializer.Serialize(PlacementDocument.Of(wanted), PlacementDocument.Json),
-        }.SendAsync(Drivers, cancellation);
+    public Task<ChangeResult<PlacementStatus>> ChangeAsync(
+        IClusterAccess cluster, Placement wanted, CancellationToken cancellation) =>
+        new ChangeRequest<PlacementStatus>(cluster, AdminCalls.ChangePlacement(Status, wanted))
+            .SendAsync(Drivers, cancellation);
 
     private static string UpgradeFirst(ReplicaId[] outdated) =>
         $"{string.Join(", ", outdated)} {(outdated.Length == 1 ? "runs" : "run")} an earlier release without placement "

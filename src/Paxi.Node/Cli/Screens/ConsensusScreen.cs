@@ -14,7 +14,7 @@ internal static class ConsensusScreen
 
     public static void Print(
         CliContext context, string key, int replicas, ImmutableArray<ComparedVersions> compared,
-        ImmutableArray<RestAnswer> silent)
+        ImmutableArray<ReplicaAnswer<byte[][]>> silent)
     {
         // If each object has its own log, no replica has an overall last slot.
         var hasSlots = compared.Any(static one => one.Replica.Slot is not null || one.Replica.IsMoving);
@@ -45,7 +45,8 @@ internal static class ConsensusScreen
     }
 
     public static void PrintJson(
-        CliContext context, string key, ImmutableArray<ComparedVersions> compared, ImmutableArray<RestAnswer> silent) =>
+        CliContext context, string key, ImmutableArray<ComparedVersions> compared,
+        ImmutableArray<ReplicaAnswer<byte[][]>> silent) =>
         JsonLine.Print(context.Out, json =>
         {
             json.WriteKey("key", key);

@@ -4,9 +4,9 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Embedded;
-using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Cli.Shell;
 
@@ -184,9 +184,9 @@ internal sealed class ShellSession
     {
         public PaxiSettings Settings => cluster.Settings;
 
-        public ReplicaApi Rest => cluster.Rest;
+        public AdminClient Admin => cluster.Admin;
 
-        public AdminChannel? Admin => cluster.Admin;
+        public AdminChannel? Channel => cluster.Channel;
 
         public bool IsForwarded => cluster.IsForwarded;
 
@@ -200,7 +200,7 @@ internal sealed class ShellSession
             IPaxiClient client, TimeSpan? timeout, CancellationToken cancellation) =>
             cluster.DiscoverAsync(client, timeout, cancellation);
 
-        public ReplicaApi CreateRest(TimeSpan timeout) => cluster.CreateRest(timeout);
+        public AdminClient CreateAdmin(TimeSpan timeout) => cluster.CreateAdmin(timeout);
 
         public Task<Reply> SendAsync(Actors.Clients.Command command, ReplicaId? first, CancellationToken cancellation) =>
             cluster.SendAsync(command, first, cancellation);

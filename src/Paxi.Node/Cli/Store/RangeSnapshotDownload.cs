@@ -27,7 +27,7 @@ internal sealed class RangeSnapshotDownload(IClusterAccess cluster, IPaxiClient 
     /// <inheritdoc cref="RangeSnapshotSource"/>
     public IAsyncEnumerable<RangeSnapshotPage> ReadAsync(
         KeyRange range, long minRevision, CancellationToken cancellation) =>
-        cluster.Admin is { } admin && cluster.Settings.Replicas.All(static replica => replica.Rest is null)
+        cluster.Channel is { } admin && cluster.Settings.Replicas.All(static replica => replica.Rest is null)
             ? new EmbeddedRangeSnapshots(
                 admin, cluster.Settings.IdsFrom(First).Select(cluster.Settings.Find), ClusterId)
                 .ReadAsync(range, minRevision, cancellation)
