@@ -14,7 +14,7 @@ using Paxi.Remoting.Configuration;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>A subcommand's connection to a cluster: a client for commands, and one for single replicas.</summary>
+/// <summary>A subcommand's connection to a cluster, for commands and for the administration of replicas.</summary>
 internal interface IClusterAccess : IAsyncDisposable
 {
     PaxiSettings Settings { get; }

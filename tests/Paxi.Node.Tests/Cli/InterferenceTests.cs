@@ -90,6 +90,46 @@ public sealed class InterferenceTests
         Assert.Equal("paxi backup: failed, without effect: no\n", (await RunAsync($"backup {PathOf("file")}")).Error);
     }
 
+    [Theory]
+    [InlineData("restore")]
+    [InlineData("import")]
+    public async Task A_denied_restore_that_wrote_nothing_reports_only_the_denial(string verb)
+    {
+        await BackUpAsync();
+        await _client.DeleteRangeAsync(KeyRange.All);
+        var empty = new Reply { Outcome = Outcome.Done, Store = await StatusOfNewStoreAsync() };
+        _interceptor.Answer = command => command switch
+        {
+            GetStoreStatus => Task.FromResult(empty),
+            BumpRevision or Set or Conditional => Denied(),
+            _ => null,
+        };
+
+        var run = await RunAsync($"{verb} {PathOf("file")}");
+
+        Assert.Equal(1, run.Status);
+        Assert.Matches($"^paxi {verb}: stopped after 0 of 1 keys?: denied\n$", run.Error);
+
+        async Task<StoreStatus> StatusOfNewStoreAsync() =>
+            (StoreStatus)(await _client.SendAsync(new GetStoreStatus())).Store! with { Revision = 1 };
+    }
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("shop/cart/highest")]
+    public async Task A_denied_restore_that_wrote_a_key_or_a_marker_says_how_to_continue(string other)
+    {
+        await _client.SetAsync(other, "0000000000000000001");
+        await BackUpAsync();
+        await _client.DeleteRangeAsync(KeyRange.All);
+        _interceptor.Answer = static command =>
+            command is BumpRevision or Set { Key: "k" or "shop/cart/highest" } ? Denied() : null;
+
+        var run = await RunAsync($"restore {PathOf("file")}");
+
+        Assert.Matches("(?s)run `paxi bump-revision`.*denied; run it again with --overwrite", run.Error);
+    }
+
     [Fact]
     [Trait("Category", "swarm")]
     public async Task A_writer_of_later_keys_cannot_keep_a_prefix_delete_going()
@@ -128,6 +168,9 @@ public sealed class InterferenceTests
 
     private static Task<Reply> TimedOut(Outcome outcome) =>
         Task.FromResult(new Reply { Outcome = outcome, Error = "timed out" });
+
+    private static Task<Reply> Denied() => Task.FromResult(
+        new Reply { Outcome = Outcome.Failed, FailureKind = FailureKind.PermissionDenied, Error = "denied" });
 
     private async Task<long> BackUpAsync()
     {

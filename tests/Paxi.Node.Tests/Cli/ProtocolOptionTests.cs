@@ -43,13 +43,9 @@ public sealed class ProtocolOptionTests : CommandLineSpec
     public void A_restore_need_not_know_the_protocol_of_its_cluster(string algorithm, bool warns)
     {
         using var error = new StringWriter();
-        var context = new CliContext(Stream.Null, error, Stream.Null, terminal: false, static () => 80)
-        {
-            OpenCluster = static _ => throw new NotSupportedException(),
-        };
         var settings = PaxiSettings.Load(null, new SettingsOverrides { Algorithm = algorithm, Zones = 1, Nodes = 3 });
 
-        RevisionBump.WarnWithoutFloor(context, new(settings));
+        RevisionBump.WarnWithoutFloor(error.WriteLine, new(settings));
 
         Assert.Equal(warns, error.ToString().Contains("revision-floor", StringComparison.Ordinal));
     }

@@ -139,7 +139,8 @@ public sealed class DownedNodeTests
         var token = Path.Combine(cluster.Directory, "token");
         await File.WriteAllTextAsync(token, "m");
         await using var access = ClusterAccess.Load(cluster.ConfigurationFile, new() { TokenFile = token });
-        await Assert.ThrowsAsync<DeniedException>(() => ClusterStatus.ReadAsync(access.Settings, access.Admin, default));
+        await Assert.ThrowsAsync<DeniedException>(
+            () => ClusterStatus.ReadAsync(access.Settings, access.Admin, default));
 
         await access.FollowVotersAsync(default);
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 using Paxi.Node.Tests.Cli;
 using Paxi.Protocols;
 using Paxi.TestKit;
@@ -67,6 +68,20 @@ public sealed class EtcdRestoreTests : CommandLineSpec
         var ran = await RestoreAsync(sample.File, "--overwrite", "--json");
         Assert.Equal((0, sample.Revision), (ran.Status, ran.Json.GetProperty("revision").GetInt64()));
         Assert.Equal(sample.Keys, await KeysAsync(replica.Client));
+    }
+
+    [ProgramFact("etcd", "etcdctl")]
+    public async Task A_denied_restore_that_wrote_nothing_does_not_suggest_overwrite()
+    {
+        await using var replica = await StartAsync();
+        var denied = new Reply { Outcome = Outcome.Failed, FailureKind = FailureKind.PermissionDenied, Error = "no" };
+        Intercept(replica.Client, command =>
+            command is RestoreEntries { Entries.Count: > 0 } ? Task.FromResult(denied) : null);
+
+        var stopped = await RestoreAsync((await EtcdSamples.GetAsync()).Small.File);
+
+        Assert.Equal(1, stopped.Status);
+        Assert.EndsWith(" keys: no\n", stopped.Error, StringComparison.Ordinal);
     }
 
     [ProgramFact("etcd", "etcdctl")]

@@ -5,6 +5,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Client.Sessions;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
@@ -194,10 +195,10 @@ internal static class BackupSubcommands
                     context.Error, limits, await ClusterLimits.ReadAsync(call, cluster, cancellation));
             }
 
-            var lockFloor = await new RestorePreparation(context, cluster, protocol, summary, source.Needs)
-                .BeforeRestoreAsync(call, placement, cancellation);
-            return await RestoreAsync(
-                context, call, source, summary, lockFloor, protocol.KeysAtOnce(WritesAtOnce), cancellation);
+            var preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);
+            var lockFloor = await preparation.BeforeRestoreAsync(call, placement, cancellation);
+            var atOnce = protocol.KeysAtOnce(WritesAtOnce);
+            return await RestoreAsync(context, call, source, summary, preparation, lockFloor, atOnce, cancellation);
         };
     }
 
@@ -434,14 +435,14 @@ internal static class BackupSubcommands
 
     /// <summary>Uses basic writes, which every protocol supports.</summary>
     private static async Task<int> RestoreAsync(
-        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, LockFloor? lockFloor,
-        int writesAtOnce, CancellationToken cancellation)
+        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, RestorePreparation preparation,
+        LockFloor? lockFloor, int writesAtOnce, CancellationToken cancellation)
     {
         var (written, locks) = (0L, new LockImport(SendAsync, lockFloor));
         var markers = new JournalMarkers(context, call, cancellation);
         if (lockFloor is null && await markers.SetAsync(source.Needs) is { } unmarked)
         {
-            return Stopped(unmarked.Outcome, unmarked.Error);
+            return Stopped(unmarked);
         }
 
         try
@@ -457,18 +458,21 @@ internal static class BackupSubcommands
                     .MaxBy(static reply => reply.Outcome == Outcome.Unknown);
                 if (worst is not null)
                 {
-                    return Stopped(worst.Outcome, worst.Error);
+                    return Stopped(worst);
                 }
+
+                preparation.PrintWarnings();
             }
         }
         catch (Exception problem) when (problem is InvalidDataException or IOException)
         {
-            return Stopped(Outcome.Failed, $"the file was verified, but cannot be read again: {problem.Message}");
+            return Stopped(Replies.Failed($"the file was verified, but cannot be read again: {problem.Message}"));
         }
 
+        preparation.PrintWarnings();
         if (await markers.RemoveAsync() is { } marked)
         {
-            return Stopped(marked.Outcome, marked.Error);
+            return Stopped(marked);
         }
 
         var leased = summary.Leased == 0 ? "" : $"; skipped {summary.Leased} with a lease";
@@ -477,8 +481,18 @@ internal static class BackupSubcommands
         Task<Reply> SendAsync(Actors.Clients.Command command) => RepeatedWrite.SendAsync(
             () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation);
 
-        int Stopped(Outcome outcome, string? error) => call.Stopped(
-            outcome, written, Keys(summary.Keys - summary.Leased), $"{error}; run it again with --overwrite", Write);
+        int Stopped(Reply reply)
+        {
+            var all = Keys(summary.Keys - summary.Leased);
+            if (reply is { Outcome: Outcome.Failed, FailureKind: FailureKind.PermissionDenied }
+                && written == 0 && !markers.HasWritten)
+            {
+                return call.Stopped(reply.Outcome, written, all, reply.Error, Write);
+            }
+
+            preparation.PrintWarnings();
+            return call.Stopped(reply.Outcome, written, all, $"{reply.Error}; run it again with --overwrite", Write);
+        }
 
         void Write(Utf8JsonWriter json)
         {

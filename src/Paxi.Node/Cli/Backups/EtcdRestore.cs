@@ -67,6 +67,10 @@ internal sealed class EtcdRestore(
 
             status = (StoreStatus)await SendAsync(new GetStoreStatus { Mode = ReadMode.Log });
         }
+        catch (PaxiFailedException fault) when (fault.FailureKind == FailureKind.PermissionDenied && _written == 0)
+        {
+            return call.Stopped(Outcome.Failed, 0, BackupFile.Keys(snapshot.Keys), fault.Reply.Error, WriteCount);
+        }
         catch (PaxiException fault)
         {
             return Stopped(fault.Reply.Outcome, fault.Reply.Error);

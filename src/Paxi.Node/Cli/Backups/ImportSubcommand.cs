@@ -67,10 +67,10 @@ internal static class ImportSubcommand
                 return call.NotDone(Outcome.Failed, "failed, without effect", excess);
             }
 
+            var preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);
             locks = new LockImport(
                 command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation),
-                await new RestorePreparation(context, cluster, protocol, summary, source.Needs)
-                    .BeforeImportAsync(call, cancellation));
+                await preparation.BeforeImportAsync(call, cancellation));
             var markers = new JournalMarkers(context, call, cancellation);
             if (!hasNoOrder && await markers.SetAsync(source.Needs) is { } unmarked)
             {
@@ -96,6 +96,10 @@ internal static class ImportSubcommand
                 ];
                 var all = Task.WhenAll(writes);
                 await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!writes.All(IsDenied))
+                {
+                    preparation.PrintWarnings();
+                }
 
                 // An unknown outcome is reported before a failure.
                 await (writes.FirstOrDefault(static write =>
@@ -103,6 +107,7 @@ internal static class ImportSubcommand
                 written += batch.Length - (locks.Skipped - skipped);
             }
 
+            preparation.PrintWarnings();
             if (await markers.RemoveAsync() is { } marked)
             {
                 throw StoreClient.Fault(marked);
@@ -132,6 +137,9 @@ internal static class ImportSubcommand
             json.WriteNumber("locks", locks?.Skipped ?? 0);
         }
     }
+
+    private static bool IsDenied(Task write) =>
+        write.Exception?.InnerException is PaxiFailedException { FailureKind: FailureKind.PermissionDenied };
 
     private static async Task WriteLockAsync(LockImport locks, ExportedKey entry)
     {

@@ -15,6 +15,8 @@ internal sealed class JournalMarkers(CliContext context, StoreCall call, Cancell
 {
     private readonly List<string> _removable = [];
 
+    public bool HasWritten { get; private set; }
+
     /// <returns>The reply that stops the command; null if it may write the keys.</returns>
     public async Task<Reply?> SetAsync(ExportNeeds needs)
     {
@@ -36,6 +38,7 @@ internal sealed class JournalMarkers(CliContext context, StoreCall call, Cancell
             }
 
             var reply = await SendAsync(new Set(key, text));
+            HasWritten |= reply.Outcome == Outcome.Done;
             if (reply is { Outcome: Outcome.Failed, FailureKind: FailureKind.PermissionDenied })
             {
                 context.Error.WriteLine($"warning: The key {ValueText.Escape(key)} cannot be written, so keep "

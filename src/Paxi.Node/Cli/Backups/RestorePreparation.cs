@@ -17,6 +17,8 @@ namespace Paxi.Node.Cli.Backups;
 internal sealed class RestorePreparation(
     CliContext context, IClusterAccess cluster, ClusterProtocol protocol, ExportSummary summary, ExportNeeds needs)
 {
+    private readonly List<string> _warnings = [];
+
     private long? SavedAt => summary.Origin?.Time;
 
     private long Revision => Aged(Math.Max(summary.Revision, summary.Origin?.Revision ?? 0));
@@ -82,12 +84,22 @@ internal sealed class RestorePreparation(
         }
         else if (status.Revision < summary.Revision)
         {
-            context.Error.WriteLine($"warning: The file is at revision {summary.Revision}, and this cluster only at "
+            _warnings.Add($"The file is at revision {summary.Revision}, and this cluster only at "
                 + $"{status.Revision}. If clients keep revisions or fencing tokens of the file's cluster, run "
                 + "`paxi bump-revision` before you start them.");
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Prints, once, why the revisions were not raised and how to raise them. The caller waits for its first writes,
+    /// because this advice does not apply if all of them are denied.
+    /// </summary>
+    public void PrintWarnings()
+    {
+        _warnings.ForEach(warning => context.Error.WriteLine($"warning: {warning}"));
+        _warnings.Clear();
     }
 
     /// <summary>False for a user who may read only some keys, and for a protocol without scans.</summary>
@@ -103,7 +115,7 @@ internal sealed class RestorePreparation(
         {
             if (protocol.HasKeyRevisions)
             {
-                context.Error.WriteLine("warning: The revisions are not raised, because it is unknown whether the "
+                _warnings.Add("The revisions are not raised, because it is unknown whether the "
                     + $"cluster is empty: {ValueText.Escape(fault.Reply.Error ?? "")}. If clients keep revisions or "
                     + "fencing tokens of another cluster, run `paxi bump-revision` before you start them. That "
                     + "revokes every lock in the cluster, including those of other applications.");
@@ -148,13 +160,13 @@ internal sealed class RestorePreparation(
 
         if (floors?.Obstacle is { Kind: not FloorsObstacleKind.NotUpgraded } obstacle)
         {
-            context.Error.WriteLine("warning: Revisions and fences may repeat those of the old cluster, because the "
+            _warnings.Add("Revisions and fences may repeat those of the old cluster, because the "
                 + $"floors were not raised: {obstacle.Reason}. Correct that and run `paxi bump-revision` before you "
                 + "start the clients.");
         }
         else
         {
-            RevisionBump.WarnWithoutFloor(context, protocol);
+            RevisionBump.WarnWithoutFloor(_warnings.Add, protocol);
         }
 
         return WithoutFloors();
@@ -169,7 +181,7 @@ internal sealed class RestorePreparation(
     private LockFloor WithoutFloors() => new(ClockFloor.Microseconds(DateTimeOffset.UtcNow), SavedAt);
 
     private Task BumpAsync(StoreCall call, CancellationToken cancellation) =>
-        RevisionBump.BeforeRestoreAsync(context, call, Math.Max(Revision, Fence), cancellation);
+        RevisionBump.BeforeRestoreAsync(context, call, Math.Max(Revision, Fence), _warnings.Add, cancellation);
 
     private async Task<LockFloor> RaiseAsync(StoreCall call, ClusterFloors floors, CancellationToken cancellation)
     {
@@ -184,7 +196,7 @@ internal sealed class RestorePreparation(
         }
         catch (DeniedException denied)
         {
-            context.Error.WriteLine("warning: Revisions and fences may repeat those of the old cluster, because the "
+            _warnings.Add("Revisions and fences may repeat those of the old cluster, because the "
                 + $"floors were not raised: {denied.Message}. Run `paxi bump-revision` with that permission before "
                 + "you start the clients.");
             return WithoutFloors();

@@ -61,11 +61,11 @@ internal static class RevisionBump
     }
 
     /// <summary>If the cluster stores no floors, only a setting can keep the revisions of its keys rising.</summary>
-    public static void WarnWithoutFloor(CliContext context, ClusterProtocol protocol)
+    public static void WarnWithoutFloor(Action<string> warn, ClusterProtocol protocol)
     {
         if (protocol.HasKeyRevisions && !protocol.HasFloorSetting)
         {
-            context.Error.WriteLine("warning: The revisions of the keys start again. If clients remember revisions "
+            warn("The revisions of the keys start again. If clients remember revisions "
                 + $"of the old cluster, set {StoreBodies.RevisionFloorSetting} = "
                 + $"{ClockFloor.At(DateTimeOffset.UtcNow)} on every replica, restart them, and restore again with "
                 + "--overwrite before you start the clients.");
@@ -76,14 +76,14 @@ internal static class RevisionBump
     /// <param name="saved">The revision of the backup; 0 if it has none.</param>
     /// <exception cref="PaxiException">The call was cancelled.</exception>
     public static async Task BeforeRestoreAsync(
-        CliContext context, StoreCall call, long saved, CancellationToken cancellation)
+        CliContext context, StoreCall call, long saved, Action<string> warn, CancellationToken cancellation)
     {
         var reply = await RepeatedWrite.SendAsync(TryAsync, cancellation);
 
         // Nothing can repeat if the old cluster had no revisions.
         if (reply.Outcome != Outcome.Done && saved > 0)
         {
-            context.Error.WriteLine("warning: Revisions and fences may repeat those of the old cluster, because "
+            warn("Revisions and fences may repeat those of the old cluster, because "
                 + $"the bump of the revision was not confirmed: {ValueText.Escape(reply.Error ?? "")}. "
                 + "Correct that and run `paxi bump-revision` before you start the clients.");
         }

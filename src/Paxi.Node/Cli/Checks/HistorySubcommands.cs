@@ -108,8 +108,7 @@ internal static class HistorySubcommands
         return subcommand;
     }
 
-    private static async
-        Task<(ImmutableArray<ComparedVersions> Compared, ImmutableArray<ReplicaAnswer<byte[][]>> Silent)>
+    private static async Task<(ImmutableArray<ComparedVersions>, ImmutableArray<ReplicaAnswer<byte[][]>>)>
         ReadAllAsync(IClusterAccess cluster, string key, CancellationToken cancellation)
     {
         for (var reading = 1; ; reading++)

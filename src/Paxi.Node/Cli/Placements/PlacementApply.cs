@@ -56,7 +56,7 @@ internal sealed class PlacementApply(CliContext context, IClusterAccess cluster,
 
         var result = await found.ChangeAsync(cluster, wanted, cancellation);
         return result.Report(
-            context, PlacementSubcommand.Name, "run `paxi placement` to check", status => Report(status, changes, null));
+            context, PlacementSubcommand.Name, "run `paxi placement` to check", now => Report(now, changes, null));
     }
 
     /// <summary>A line for each difference; none if the cluster already has this placement.</summary>
