@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
@@ -10,17 +11,24 @@ namespace Paxi.Protocols.WPaxos.Acceptor;
 /// <summary>
 /// Answers <see cref="Confirm"/>, with which a replica checks that its state is current before it serves a read.
 /// A promise or a vote counts as soon as it is in memory, so the answer does not wait for the journal.
-/// <code>
-/// Place                   Asked by        Refused if this acceptor knows
-/// the owner's ballot      ReadRounds      a higher ballot
-/// zero ballot, slot 1     AbsenceRounds   any ballot, vote or decided slot
-/// zero ballot, slot n     QuorumReads     a vote or a decision in slot n or later
-/// </code>
 /// </summary>
 internal sealed class ReadConfirmer(
     ReplicaContext context, AcceptorTable table, AcceptorStorage storage, FrozenKeys frozen, bool hasLeases,
     IActorRef self)
 {
+    /// <summary>What a place in a <see cref="Confirm"/> asks.</summary>
+    private enum Question
+    {
+        /// <summary>Is the place's ballot still the highest? <c>ReadRounds</c> sends the owner's ballot.</summary>
+        Ownership,
+
+        /// <summary>Is the object unknown? <c>AbsenceRounds</c> sends the zero ballot and slot 1.</summary>
+        Absence,
+
+        /// <summary>Is nothing known from a slot on? <c>QuorumReads</c> sends the zero ballot and that slot.</summary>
+        QuorumRead,
+    }
+
     public long InvalidCount { get; private set; }
 
     public void OnConfirm(Confirm confirm)
@@ -30,16 +38,15 @@ internal sealed class ReadConfirmer(
         for (var index = 0; index < confirm.Places.Count; index++)
         {
             var place = confirm.Places[index];
-            if (!place.Ballot.IsZero && !Validation.IsPlace(place, confirm.From))
+            var question = QuestionOf(place);
+            if (question == Question.Ownership && !Validation.IsPlace(place, confirm.From))
             {
                 InvalidCount++;
                 return;
             }
 
-            // A row that was restored from another replica's state has decided slots, but may have no ballot.
             var row = table.Find(place.Object);
-            var isQuorumRead = place is { Ballot.IsZero: true, Slot: > 1 };
-            if ((place.Ballot.IsZero && row.Last >= place.Slot) || (row.Ballot > place.Ballot && !isQuorumRead))
+            if (IsOutdated(question, place, in row))
             {
                 (refused ??= []).Add(new Refused(index, place.Object, row.Ballot));
             }
@@ -48,12 +55,13 @@ internal sealed class ReadConfirmer(
                 // A sweep is erasing the key, which may already have a new log in the next epoch.
                 (refused ??= []).Add(new Refused(index, place.Object, place.Ballot.Next(confirm.From)));
             }
-            else if (hasLeases && place.Ballot > row.Ballot)
+            else if (question == Question.Ownership && hasLeases && place.Ballot > row.Ballot)
             {
                 // A steal is reported only to the lease holder whose ballot is in the row, so this ballot is recorded.
                 storage.RaiseBallot(ref table.Row(place.Object), place.Object, place.Ballot);
             }
-            else if (isQuorumRead && row.Ballot.Owner == context.Self && confirm.From != context.Self)
+            else if (question == Question.QuorumRead && row.Ballot.Owner == context.Self
+                && confirm.From != context.Self)
             {
                 (ownedHere ??= []).Add((place.Object, row.Ballot));
             }
@@ -65,4 +73,21 @@ internal sealed class ReadConfirmer(
             context.Role(WPaxosRoles.Owners).Tell(new ReadByQuorum(confirm.From, ownedHere), self);
         }
     }
+
+    private static Question QuestionOf(Place place) => place switch
+    {
+        { Ballot.IsZero: false } => Question.Ownership,
+        { Slot: > 1 } => Question.QuorumRead,
+        _ => Question.Absence,
+    };
+
+    private static bool IsOutdated(Question question, Place place, in AcceptorRow row) => question switch
+    {
+        Question.Ownership => row.Ballot > place.Ballot,
+
+        // A row that was restored from another replica's state has decided slots, but may have no ballot.
+        Question.Absence => !row.Ballot.IsZero || row.Last >= place.Slot,
+        Question.QuorumRead => row.Last >= place.Slot,
+        _ => throw new UnreachableException(),
+    };
 }
