@@ -16,7 +16,6 @@ public sealed class StepExportTests : IDisposable
 
     [Theory]
     [InlineData("vote below the promise")]
-    [InlineData("vote of the lowest ballot taken")]
     [InlineData("quorums that do not intersect")]
     [InlineData("catch-up with undecided votes")]
     [InlineData("thief that skips what was accepted")]
@@ -32,9 +31,23 @@ public sealed class StepExportTests : IDisposable
         var lines = steps.ToString().TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).ToList();
         Assert.Equal(bug.Protocol.Name, (string?)lines[0]["algorithm"]);
         Assert.Contains(lines, line => (string?)line["step"] == "promise");
-        if (Environment.GetEnvironmentVariable("PAXI_STEPS") is { } directory)
+        Export(bug, steps.ToString());
+    }
+
+    /// <summary>The run is directed, because a run of the swarm need not show the wrong proposal as a vote.</summary>
+    [Fact]
+    public void A_run_that_fails_by_the_vote_of_the_lowest_ballot_has_the_wrong_proposal_with_any_seed()
+    {
+        var bug = PlantedBugs.Find("vote of the lowest ballot taken");
+        for (var seed = 1UL; seed <= 3; seed++)
         {
-            File.WriteAllText(Path.Combine(directory, $"{name}.jsonl"), steps.ToString());
+            var (right, wrong) = (LowestBallotRun.Of(bug.Right, seed), LowestBallotRun.Of(bug, seed));
+
+            var (earlier, later) = (right.Batches[0], right.Batches[1]);
+            Assert.NotEqual(earlier, later);
+            Assert.Equal([earlier, later, later], right.Batches);
+            Assert.Equal([earlier, later, earlier], wrong.Batches);
+            Export(bug, wrong.Steps);
         }
     }
 
@@ -60,6 +73,14 @@ public sealed class StepExportTests : IDisposable
         var (status, line) = Run(s_small with { Algorithm = algorithm, StepsDirectory = file });
         Assert.Equal(SimulateCommand.BadUsage, status);
         Assert.StartsWith(expected, line, StringComparison.Ordinal);
+    }
+
+    private static void Export(PlantedBug bug, string steps)
+    {
+        if (Environment.GetEnvironmentVariable("PAXI_STEPS") is { } directory)
+        {
+            File.WriteAllText(Path.Combine(directory, $"{bug.Name}.jsonl"), steps);
+        }
     }
 
     /// <returns>The last line is the trace hash, or the error.</returns>
