@@ -96,6 +96,24 @@ public sealed class GroupTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void A_transaction_that_has_waited_too_long_in_the_queue_is_served_when_its_client_retries()
+    {
+        using var cluster = new ThreeRegionCluster("election-timeout = 500ms");
+        cluster.Do(Ohio, Transfer("a", "shared"));
+        cluster.Advance(1);
+        foreach (var node in cluster.Simulated.Nodes)
+        {
+            node.Disk.Stall(TimeSpan.FromSeconds(2));
+        }
+
+        var replies = SendTogether(cluster, Transfer("a", "shared"), Transfer("b", "shared"));
+
+        Assert.All(replies, static reply => Assert.Equal(Outcome.Done, reply.Outcome));
+        AssertConverged(cluster);
+        Assert.Equal(0, cluster.Count(Ohio, "waiting"));
+    }
+
+    [Fact]
     public void A_transaction_sends_only_what_it_changes()
     {
         using var cluster = new ThreeRegionCluster();

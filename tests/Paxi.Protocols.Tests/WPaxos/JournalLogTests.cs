@@ -95,6 +95,21 @@ public sealed class JournalLogTests
     }
 
     [Fact]
+    public void A_disk_with_little_room_gets_no_logs()
+    {
+        using var cluster = Start(new() { IsNew = true }, "");
+        var disk = cluster.Node("1.1").Disk;
+        disk.Space = new DiskSpace(FreeBytes: 11 << 20, SizeBytes: 32 << 20);
+        Pass(cluster, 1);
+
+        Write(cluster, 20);
+        Pass(cluster, 1);
+
+        Assert.Equal(20, _acknowledged.Values.Max());
+        Assert.Equal((0, 0), (disk.Count(JournalLogs.VoteLogTable), disk.Count(JournalLogs.ExecutedLogTable)));
+    }
+
+    [Fact]
     public void A_power_failure_after_any_commit_loses_no_acknowledged_write()
     {
         using var cluster = Start(new() { IsNew = true }, ShortLogs);
