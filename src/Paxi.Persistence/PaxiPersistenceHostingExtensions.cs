@@ -22,9 +22,9 @@ public static class PaxiPersistenceHostingExtensions
     }
 
     /// <summary>
-    /// Adds the journal, the snapshot store and the queries. Without options, they use <c>client</c> in the journal's
-    /// HOCON section, or else the replica that <c>WithPaxi</c> embeds, or else <c>ConnectionStrings:paxi</c>. The host
-    /// fails to start if there is no connection, or if the protocol has no total order.
+    /// Adds the journal, the snapshot store and the queries. Without options, they use the replica that <c>WithPaxi</c>
+    /// embeds, or else <c>ConnectionStrings:paxi</c>. The host fails to start if there is no connection, or if the
+    /// protocol has no total order.
     /// </summary>
     /// <exception cref="ArgumentException">An option is invalid. The message names it.</exception>
     /// <exception cref="InvalidOperationException">The builder already has these plugins.</exception>

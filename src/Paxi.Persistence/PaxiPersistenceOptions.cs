@@ -6,8 +6,8 @@ namespace Paxi.Persistence;
 
 /// <summary>
 /// The options of the journal and the snapshot store. Without <see cref="Connection"/> and <see cref="Client"/>, they
-/// use <c>client</c> in the journal's HOCON section, or else the client that <c>WithPaxi</c> or <c>WithPaxiClient</c>
-/// starts in the same actor system, or else <c>ConnectionStrings:paxi</c>.
+/// use the client that <c>WithPaxi</c> or <c>WithPaxiClient</c> starts in the same actor system, or else
+/// <c>ConnectionStrings:paxi</c>.
 /// </summary>
 public sealed class PaxiPersistenceOptions
 {
@@ -23,15 +23,8 @@ public sealed class PaxiPersistenceOptions
     /// <summary>An existing client. The application disposes of it after the actor system has terminated.</summary>
     public IPaxiClient? Client { get; init; }
 
-    /// <summary>
-    /// The start of all keys, of at most 256 bytes. If it is not set, <c>prefix</c> in the journal's HOCON section
-    /// applies, or else <c>akka/persistence/</c>.
-    /// </summary>
-    public string Prefix
-    {
-        get;
-        init => (field, IsPrefixSet) = (value, true);
-    } = "akka/persistence/";
+    /// <summary>The start of all keys, of at most 256 bytes. The default is <c>akka/persistence/</c>.</summary>
+    public string Prefix { get; init; } = "akka/persistence/";
 
     /// <summary>Whether persistent actors that name no plugin use these plugins. The default is true.</summary>
     public bool IsDefaultPlugin { get; init; } = true;
@@ -44,6 +37,4 @@ public sealed class PaxiPersistenceOptions
 
     /// <summary>Adds event adapters or a health check to the journal.</summary>
     public Action<AkkaPersistenceJournalBuilder>? ConfigureJournal { get; init; }
-
-    internal bool IsPrefixSet { get; private init; }
 }

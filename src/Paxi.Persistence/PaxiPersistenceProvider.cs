@@ -13,7 +13,7 @@ internal sealed class PaxiPersistenceProvider : ExtensionIdProvider<PaxiPersiste
     {
         system.Settings.InjectTopLevelFallback(PluginDefaults.All);
 
-        // An invalid setting fails the start of the actor system here, instead of the first recovery.
+        // A missing or unknown setting fails the start of the actor system here, instead of each recovery.
         _ = StoreConnection.Of(system);
         return new Plugins();
     }

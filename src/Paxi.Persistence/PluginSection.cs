@@ -1,34 +1,51 @@
 using System.Text;
+using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Akka.Event;
 using Paxi.Actors.Hosting;
 using Paxi.Shared;
 
 namespace Paxi.Persistence;
 
-/// <summary>The connection and the prefix in the journal's HOCON section, which apply to all plugins.</summary>
-/// <param name="Connection">Null if the section has no <c>client</c>.</param>
-/// <param name="Prefix">Null if the section has no <c>prefix</c>.</param>
-internal sealed record PluginSection(PaxiConnectionOptions? Connection, string? Prefix)
+/// <summary>Reads the options of all plugins from the journal's HOCON section.</summary>
+internal static class PluginSection
 {
     private const string Path = PaxiPersistenceOptions.JournalPluginId;
 
     private static readonly string[] SharedKeys = ["client", "prefix"];
 
-    /// <exception cref="ConfigurationException">A value is invalid, or differs between the plugins.</exception>
-    public static PluginSection Read(Config config)
+    /// <exception cref="ConfigurationException">A value is missing or invalid, or the plugins differ.</exception>
+    public static PaxiPersistenceOptions Read(Config config)
     {
         foreach (var (key, value) in config.Root.GetObject().Items)
         {
             RequireSharedValues(config, key, value);
         }
 
-        return new PluginSection(ReadConnection(config), ReadPrefix(config));
+        var connection = ReadConnection(config);
+        return ReadPrefix(config) is { } prefix
+            ? new PaxiPersistenceOptions { Connection = connection, Prefix = prefix }
+            : new PaxiPersistenceOptions { Connection = connection };
     }
 
-    private static PaxiConnectionOptions? ReadConnection(Config config) => Find(config, "client") switch
+    /// <summary>
+    /// Warns of keys beside <c>WithPaxiPersistence</c>. They must stay without effect, because the application may
+    /// already have stored its events where the options say.
+    /// </summary>
+    public static void WarnIfSet(ActorSystem system)
     {
-        null => null,
+        foreach (var key in SharedKeys.Where(key => Find(system.Settings.Config, key) is not null))
+        {
+            Logging.GetLogger(system, "Paxi.Persistence").Warning(
+                "{0}.{1} is ignored, because the options of WithPaxiPersistence apply. Remove it.", Path, key);
+        }
+    }
+
+    private static PaxiConnectionOptions ReadConnection(Config config) => Find(config, "client") switch
+    {
+        null => throw new ConfigurationException("Paxi.Persistence has no connection to Paxi. "
+            + $"Set {Path}.client.connection-string, or call WithPaxiPersistence of Akka.Hosting."),
         var client when client.IsObject() => ClientSection.Read(config.GetConfig($"{Path}.client"), Path),
         _ => throw new ConfigurationException(
             $"{Path}.client must be a section, such as client.connection-string = \"HOST:PORT\"."),

@@ -29,19 +29,17 @@ internal sealed class StoreConnection : IExtension
     private StoreConnection(ActorSystem system)
     {
         _system = system;
-        var (section, given) = (PluginSection.Read(system.Settings.Config), system.Settings.Setup.Get<Settings>());
-        if (!given.HasValue && section.Connection is null)
+        if (system.Settings.Setup.Get<Settings>() is { HasValue: true } given)
         {
-            throw new ConfigurationException("Paxi.Persistence has no connection to Paxi. "
-                + $"Set {PaxiPersistenceOptions.JournalPluginId}.client.connection-string, "
-                + "or call WithPaxiPersistence of Akka.Hosting.");
+            _options = given.Value.Options;
+            PluginSection.WarnIfSet(system);
+        }
+        else
+        {
+            _options = PluginSection.Read(system.Settings.Config);
         }
 
-        _options = given.HasValue ? given.Value.Options : new PaxiPersistenceOptions();
-        Prefix = _options.IsPrefixSet ? _options.Prefix : section.Prefix ?? _options.Prefix;
-        _connection = _options.Client is null
-            ? _options.Connection ?? section.Connection ?? ConfiguredConnection(system)
-            : null;
+        _connection = _options.Client is null ? _options.Connection ?? ConfiguredConnection(system) : null;
 
         // The caller may be an actor, whose thread must not create another actor system.
         _client = Task.Run(ConnectAsync);
@@ -49,7 +47,7 @@ internal sealed class StoreConnection : IExtension
 
     public RecoveryCriteria Recoveries { get; } = new();
 
-    public string Prefix { get; }
+    public string Prefix => _options.Prefix;
 
     public static StoreConnection Of(ActorSystem system) => system.WithExtension<StoreConnection, Provider>();
 

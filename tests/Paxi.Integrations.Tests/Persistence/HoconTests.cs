@@ -57,16 +57,14 @@ public sealed class HoconTests(PluginFixture fixture) : IAsyncLifetime
         fixture.App.System.Settings.Config.GetString(key),
         Create($"{Journal}.{Client}").Settings.Config.GetString(key, "missing"));
 
-    [Theory]
-    [InlineData(null, "from-hocon/")]
-    [InlineData("akka/persistence/", "akka/persistence/")]
-    public async Task AnOptionThatIsSetOverridesHocon(string? prefix, string expected)
+    [Fact]
+    public async Task HoconDoesNotMoveTheJournalOfAnApplicationWithHosting()
     {
         await using var app = await Application.StartAsync(akka => akka
-            .AddHocon($"{Journal} {{ prefix = \"from-hocon/\", {Client} }}", HoconAddMode.Prepend)
-            .WithPaxiPersistence(prefix is null ? new() : new PaxiPersistenceOptions { Prefix = prefix }));
+            .AddHocon($"{Journal} {{ prefix = \"unused/\", client = x }}\n{Snapshots}.prefix = y", HoconAddMode.Prepend)
+            .WithPaxiPersistence(new PaxiPersistenceOptions { Client = fixture.Store }));
         await (await app.RecoverAsync("mixed")).PersistAsync("a");
-        Assert.NotNull(await fixture.Store.GetEntryAsync($"{expected}mixed/highest"));
+        Assert.NotNull(await fixture.Store.GetEntryAsync("akka/persistence/mixed/highest"));
     }
 
     [Theory]
