@@ -114,6 +114,27 @@ public sealed class InterferenceTests
             (StoreStatus)(await _client.SendAsync(new GetStoreStatus())).Store! with { Revision = 1 };
     }
 
+    [Fact]
+    public async Task An_import_whose_marker_may_be_written_warns_of_the_revisions()
+    {
+        await _client.SetAsync("shop/cart/highest", "0000000000000000001");
+        await BackUpAsync();
+        await _client.DeleteRangeAsync(KeyRange.All);
+        var status = (StoreStatus)(await _client.SendAsync(new GetStoreStatus())).Store!;
+        var empty = new Reply { Outcome = Outcome.Done, Store = status with { Revision = 1 } };
+        _interceptor.Answer = command => command switch
+        {
+            GetStoreStatus => Task.FromResult(empty),
+            BumpRevision => Denied(),
+            Set => TimedOut(Outcome.Unknown),
+            _ => null,
+        };
+
+        var run = await RunAsync($"import {PathOf("file")}");
+
+        Assert.Contains("run `paxi bump-revision`", run.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("a")]
     [InlineData("shop/cart/highest")]

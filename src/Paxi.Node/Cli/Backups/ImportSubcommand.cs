@@ -58,6 +58,8 @@ internal static class ImportSubcommand
     {
         var written = 0L;
         LockImport? locks = null;
+        RestorePreparation? preparation = null;
+        var markers = new JournalMarkers(context, call, cancellation);
         try
         {
             var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
@@ -67,11 +69,10 @@ internal static class ImportSubcommand
                 return call.NotDone(Outcome.Failed, "failed, without effect", excess);
             }
 
-            var preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);
+            preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);
             locks = new LockImport(
                 command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation),
                 await preparation.BeforeImportAsync(call, cancellation));
-            var markers = new JournalMarkers(context, call, cancellation);
             if (!hasNoOrder && await markers.SetAsync(source.Needs) is { } unmarked)
             {
                 throw StoreClient.Fault(unmarked);
@@ -115,12 +116,18 @@ internal static class ImportSubcommand
         }
         catch (PaxiException fault)
         {
+            if (fault.Reply.FailureKind != FailureKind.PermissionDenied || markers.HasWritten)
+            {
+                preparation?.PrintWarnings();
+            }
+
             return Stopped(fault.Reply.Outcome, fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoOrder }
                 ? $"{fault.Reply.Error}; paxi restore writes such a file into any protocol"
                 : fault.Reply.Error);
         }
         catch (Exception problem) when (problem is InvalidDataException or IOException)
         {
+            preparation?.PrintWarnings();
             return Stopped(Outcome.Failed, $"the file was verified, but cannot be read again: {problem.Message}");
         }
 
