@@ -32,7 +32,8 @@ internal static class ClientSection
                 "replicas" or "tls" => throw Wrong($"{key} must be a section"),
                 _ => throw Wrong(
                     $"{key} is not a known setting; the known settings are connection-string, replicas, file, "
-                    + "first, learn-members, host, token, token-file, tls"),
+                    + "first, learn-members, host, token, token-file, tls. "
+                    + "Options such as timeout belong in the connection string"),
             };
         }
 

@@ -148,7 +148,7 @@ public sealed class InterferenceTests
 
         var run = await RunAsync($"restore {PathOf("file")}");
 
-        Assert.Matches("(?s)run `paxi bump-revision`.*denied; run it again with --overwrite", run.Error);
+        Assert.Matches("(?s)run `paxi bump-revision`.*denied; grant that permission, and then .* --overwrite", run.Error);
     }
 
     [Fact]

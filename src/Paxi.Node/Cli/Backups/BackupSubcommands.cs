@@ -491,7 +491,7 @@ internal static class BackupSubcommands
             }
 
             preparation.PrintWarnings();
-            return call.Stopped(reply.Outcome, written, all, $"{reply.Error}; run it again with --overwrite", Write);
+            return call.Stopped(reply.Outcome, written, all, RestoreAdvice.After(reply), Write);
         }
 
         void Write(Utf8JsonWriter json)

@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
+using Paxi.Client.Sessions;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Migration;
@@ -73,11 +74,11 @@ internal sealed class EtcdRestore(
         }
         catch (PaxiException fault)
         {
-            return Stopped(fault.Reply.Outcome, fault.Reply.Error);
+            return Stopped(fault.Reply);
         }
         catch (Exception problem) when (problem is InvalidDataException or IOException)
         {
-            return Stopped(Outcome.Failed, $"the file was verified, but cannot be read again: {problem.Message}");
+            return Stopped(Replies.Failed($"the file was verified, but cannot be read again: {problem.Message}"));
         }
 
         if (status.Keys != snapshot.Keys)
@@ -101,8 +102,8 @@ internal sealed class EtcdRestore(
 
     private static string Counted(int count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
 
-    private int Stopped(Outcome outcome, string? error) => call.Stopped(
-        outcome, _written, BackupFile.Keys(snapshot.Keys), $"{error}; run it again with --overwrite", WriteCount);
+    private int Stopped(Reply reply) =>
+        call.Stopped(reply.Outcome, _written, BackupFile.Keys(snapshot.Keys), RestoreAdvice.After(reply), WriteCount);
 
     private void WriteCount(Utf8JsonWriter json) => json.WriteNumber("restored", _written);
 
