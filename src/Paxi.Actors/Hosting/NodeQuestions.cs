@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using Akka.Actor;
+using Paxi.Actors.Links;
 using Paxi.Client.Members;
 using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport;
 using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Actors.Hosting;
@@ -47,7 +47,7 @@ internal sealed class NodeQuestions(ActorSystem system, StartMarker? marker = nu
         }
         catch (AskTimeoutException)
         {
-            UnreadConnections.Watch(system, node);
+            AkkaTransport.WatchConnections(system, node);
             return Unreachable(node, await PortProbe.ConnectAsync(node).ConfigureAwait(false));
         }
     }

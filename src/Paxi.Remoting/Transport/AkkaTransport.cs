@@ -120,11 +120,21 @@ public sealed class AkkaTransport : ITransport, IClientTransport
             }
             else
             {
-                UnreadConnections.Watch(_system, address);
+                WatchConnections(_system, address);
             }
 
             _peers[id] = new Peer(_system, address);
             known?.Link?.Reset();
+        }
+    }
+
+    /// <inheritdoc cref="UnreadConnections.Watch"/>
+    internal static void WatchConnections(ActorSystem system, Address peer)
+    {
+        // Only Paxi's transport has cluster IDs, and it finds unread connections itself.
+        if (((ExtendedActorSystem)system).Provider.DefaultAddress.HasGlobalScope && ClusterIds.Find(system) is null)
+        {
+            UnreadConnections.Watch(system, peer);
         }
     }
 

@@ -4,7 +4,6 @@ using Akka.Event;
 using Akka.Remote;
 using Paxi.Remoting.Transport.ActorPaths;
 using Paxi.Remoting.Transport.AkkaWorkarounds;
-using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Remoting.Transport;
 
@@ -24,13 +23,6 @@ internal sealed class UnreadConnections(ExtendedActorSystem system) : IExtension
     /// <summary>Checks the connections with a peer from now until the system terminates.</summary>
     public static void Watch(ActorSystem system, Address peer)
     {
-        // Only Paxi's transport has cluster IDs, and it finds unread connections itself.
-        var isRemote = ((ExtendedActorSystem)system).Provider.DefaultAddress.HasGlobalScope;
-        if (!isRemote || ClusterIds.Find(system) is not null)
-        {
-            return;
-        }
-
         var connections = system.WithExtension<UnreadConnections, Provider>();
         if (connections._checks.TryAdd(peer, 0))
         {
