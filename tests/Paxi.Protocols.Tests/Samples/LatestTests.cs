@@ -38,10 +38,20 @@ public sealed class LatestTests
     [InlineData(LatestBug.DoesNotGossip, "replicas converge")]
     [InlineData(LatestBug.ReadsItsOwn, "read your writes")]
     [InlineData(LatestBug.ReadsItsOwn, "monotonic reads")]
-    [InlineData(LatestBug.DoesNotWriteBack, "monotonic reads")]
     [Trait("Category", "swarm")]
     public void A_latest_with_a_bug_is_caught(LatestBug bug, string check) =>
         Assert.Contains(Enumerable.Range(1, 40), seed => Run((ulong)seed, new LatestProtocol(bug), 1, 3, "swarm").Violation?.Check == check);
+
+    /// <summary>
+    /// About one seed in 150 shows it, because a client must change replicas at the right moment. The search begins at
+    /// a seed that is known to do so.
+    /// </summary>
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void A_latest_that_does_not_write_back_is_caught() => Assert.Contains(
+        Enumerable.Range(386, 1000),
+        static seed => Run((ulong)seed, new LatestProtocol(LatestBug.DoesNotWriteBack), 1, 3, "swarm").Violation?.Check
+            == "monotonic reads");
 
     /// <summary>The copy is later than what overwrote the first, so clients that had read that go back.</summary>
     [Fact]
