@@ -137,7 +137,8 @@ internal sealed class MembershipRules(
 
         return isKnown && ChangingGroups(epoch).All(group =>
             group.Old.Blocks(peers.MembersIn(group.Old, epoch.Number, synced: false))
-            && group.New.BlocksPhase1(peers.MembersIn(group.New, epoch.Number, synced: true)));
+            && group.New.BlocksPhase1(peers.MembersIn(group.New, epoch.Number, synced: true))
+            && group.New.HasBothQuorums(peers.MembersIn(group.New, epoch.Number, synced: false)));
     }
 
     /// <summary>Explains why a change to these voters has not begun, in one line.</summary>

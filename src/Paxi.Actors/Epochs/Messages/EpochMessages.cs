@@ -57,8 +57,11 @@ namespace Paxi.Actors.Epochs;
 //      quorum of the old voters. So a synced voter has promised every ballot that won phase 1 in epoch n, and by B no
 //      lower ballot wins in epoch n + 2.
 //
-// The replica that received the request proposes epoch n + 2 as soon as A and B hold. The other members do so after a
-// delay, so that the change completes even if that replica fails. If the new voters are not synced in time, it proposes
+// A and B can hold although the new voters have no quorum, and such voters could not even undo the change. So the new
+// voters that have stored epoch n + 1 must also include a quorum of each phase.
+//
+// The replica that received the request proposes epoch n + 2 as soon as all this holds. The other members do so after a
+// delay, so that the change completes even if that replica fails. If the new voters are not ready in time, it proposes
 // the old voters as epoch n + 2 instead. That needs no condition, because every joint quorum contains one of theirs.
 // Every member has such a timeout, so a change that cannot complete also ends without its driver (JointTimeout.cs).
 // The request is answered, and a removed replica may exit, only when a majority of the new voters has stored epoch
