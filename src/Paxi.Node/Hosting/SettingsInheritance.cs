@@ -13,7 +13,7 @@ namespace Paxi.Node.Hosting;
 /// <param name="saved">What this node has saved in its previous run; null at its first start.</param>
 internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? saved, NodeConsole output)
 {
-    /// <summary>Whether the node's file is complete, so that it takes only the settings that must be equal.</summary>
+    /// <summary>Whether the node's file is complete, so that it takes a new setting only if it must be equal.</summary>
     public bool TakesOnlyAgreed { get; init; }
 
     /// <summary>Returns the offer with only the inherited settings, and with this node's sources.</summary>
@@ -84,14 +84,17 @@ internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? save
             return $"it was deleted from the file of {offer.From}";
         }
 
-        if (TakesOnlyAgreed)
+        // An upgrade must keep what a node has inherited so far, unless that opens the node or makes its reads stale.
+        var opensNode = (key, offer.Settings[key]) is ("admin", "on" or "true") or ("epochs.changes", "on");
+        var allowsStaleReads = (key, offer.Settings[key]) is ("read", "any");
+        var isInUse = saved?.Settings.ContainsKey(key) == true;
+        if (TakesOnlyAgreed && (!isInUse || opensNode || allowsStaleReads))
         {
             return "this node's file describes the whole cluster";
         }
 
         // An earlier release cannot say whether the setting was deleted, or is only in the file of a third node. An
         // upgrade must keep the latter, but doubt must not leave the node open to every caller.
-        var opensNode = (key, offer.Settings[key]) is ("admin", "on" or "true") or ("epochs.changes", "on");
         if (!sources.Untraced.Contains(key) || !opensNode)
         {
             return null;

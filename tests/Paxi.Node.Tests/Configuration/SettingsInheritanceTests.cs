@@ -23,6 +23,7 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
     private readonly HashSet<int> _earlierRelease = [];
     private bool _isFounderReplaced;
     private bool _seesEdits = true;
+    private bool _takesOnlyAgreed;
 
     public static TheoryData<string, bool> Orders()
     {
@@ -105,6 +106,32 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
         Join(2, Answer(3));
 
         AssertKeysEverywhere(s_keptKeys);
+    }
+
+    /// <summary>Release 0.8.0 has let a node with a complete file inherit every setting.</summary>
+    [Theory]
+    [InlineData("reserve-v1 = on", true)]
+    [InlineData("epochs.remove-unreachable = on", true)]
+    [InlineData("read = quorum", true)]
+    [InlineData("read = any", false)]
+    [InlineData("admin = on", false)]
+    [InlineData("epochs.changes = on", false)]
+    public void A_node_with_a_complete_file_keeps_a_harmless_setting_that_it_has_run_with(string setting, bool isKept)
+    {
+        StartAll($"algorithm = wpaxos, {setting}", "algorithm = wpaxos");
+        _takesOnlyAgreed = true;
+
+        Edit($"{Kept}, {setting}", "algorithm = wpaxos");
+        Restart("12");
+        Join(3, Saved(3)!);
+
+        string[] keys = isKept ? ["algorithm", setting.Split(' ')[0]] : ["algorithm"];
+        Assert.All([2, 3], node => Assert.Equal(keys, _books[node].Current.Settings.Keys));
+
+        Edit("algorithm = wpaxos", "algorithm = wpaxos");
+        Restart("123");
+
+        AssertKeysEverywhere(["algorithm"]);
     }
 
     [Fact]
@@ -227,7 +254,10 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
     private void Join(int node, ClusterInfo offer)
     {
         var own = MachineSettings.Load(File.Exists(FileOf(node)) ? FileOf(node) : null, SettingsOverrides.None);
-        var inherited = new SettingsInheritance(own, Saved(node), new RecordingConsole()).Apply(offer);
+        var inherited = new SettingsInheritance(own, Saved(node), new RecordingConsole())
+        {
+            TakesOnlyAgreed = _takesOnlyAgreed,
+        }.Apply(offer);
         Run(node, Deployment.Of(SharedSettings.Create("there", offer.Replicas, inherited.Settings, own)), inherited);
     }
 
