@@ -11,4 +11,9 @@ internal static class Releases
     /// <summary>The version of this build, without its commit.</summary>
     public static string Own { get; } = typeof(Releases).Assembly
         .GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "0";
+
+    /// <summary>Whether the release only has a higher patch number, so that it has the same feature levels.</summary>
+    public static bool IsLaterPatch(string release) =>
+        Version.TryParse(release, out var other) && Version.TryParse(Own.Split('-')[0], out var own)
+        && (other.Major, other.Minor) == (own.Major, own.Minor) && other.Build > own.Build;
 }

@@ -47,20 +47,32 @@ internal sealed record ClusterStatus(
     ];
 
     /// <summary>
-    /// The voters that are not known to run the release of this program, each with its own release or null. Any replica
-    /// that may be a voter counts, because a joint epoch does not report its old voters.
+    /// Each voter with its release, or null if that is unknown. Any replica that may be a voter counts, because a joint
+    /// epoch does not report its old voters.
     /// </summary>
-    public (ReplicaId Id, string? Release)[] VotersOfOtherReleases
+    public (ReplicaId Id, string? Release)[] VoterReleases
     {
         get
         {
             var possible = Replicas.Where(line => NewestEpoch is null || (line.Status is not null && !LacksVote(line)));
             var voters = possible.Select(static line => line.Id).Union(NewestEpoch?.Epoch.Voters ?? []).Order();
-            return
-            [
-                .. voters.Select(id => (Id: id, Replicas.FirstOrDefault(line => line.Id == id)?.Release))
-                    .Where(static voter => voter.Release != Releases.Own),
-            ];
+            return [.. voters.Select(id => (id, Replicas.FirstOrDefault(line => line.Id == id)?.Release))];
+        }
+    }
+
+    /// <summary>The release of this program, or a later patch of it if every voter runs that.</summary>
+    public string ExpectedRelease =>
+        VoterReleases.DistinctBy(static voter => voter.Release).ToArray() is [{ Release: { } only }]
+        && Releases.IsLaterPatch(only)
+            ? only
+            : Releases.Own;
+
+    public (ReplicaId Id, string? Release)[] VotersOfOtherReleases
+    {
+        get
+        {
+            var expected = ExpectedRelease;
+            return Array.FindAll(VoterReleases, voter => voter.Release != expected);
         }
     }
 

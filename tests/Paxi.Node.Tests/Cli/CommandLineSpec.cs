@@ -81,7 +81,7 @@ public abstract class CommandLineSpec : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    private FakeCluster Open(string? config) => config is null || config == ConfigurationFile
+    private protected virtual IClusterAccess Open(string? config) => config is null || config == ConfigurationFile
         ? Cluster
         : new FakeCluster(PaxiSettings.Load(config, SettingsOverrides.None));
 }

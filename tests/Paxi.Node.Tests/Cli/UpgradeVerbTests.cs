@@ -86,6 +86,27 @@ public sealed class UpgradeVerbTests : CommandLineSpec
         Assert.DoesNotContain(Cluster.Requests, IsChange);
     }
 
+    /// <summary>The numbers are relative to the release of the command.</summary>
+    [Theory]
+    [InlineData("upgrade", "paxos", "---", 0, 1, 0)]
+    [InlineData("upgrade", "wpaxos", "yyy", 0, 1, 0)]
+    [InlineData("upgrade", "wpaxos", "555", 0, 1, 1)]
+    [InlineData("upgrade finish", "wpaxos", "555", 0, 1, 0)]
+    [InlineData("upgrade", "wpaxos", "yyy", 1, 1, 1)]
+    [InlineData("upgrade", "paxos", "---", -1, 1, 1)]
+    public async Task It_accepts_a_later_patch_release_on_every_voter(
+        string command, string algorithm, string levels, int minor, int patch, int status)
+    {
+        var own = Version.Parse(Releases.Own.Split('-')[0]);
+        Array.Fill(_releases, $"{own.Major}.{own.Minor + minor}.{own.Build + patch}");
+        Answer(algorithm, levels);
+
+        Assert.Equal(status, (await RunAsync(command)).Status);
+
+        _releases[0] = Releases.Own;
+        Assert.Equal(1, (await RunAsync(command)).Status);
+    }
+
     [Theory]
     [InlineData("1.1 1.2", null, 0)]
     [InlineData("1.1 1.2", Silent, 0)]

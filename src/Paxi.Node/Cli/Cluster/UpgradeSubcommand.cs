@@ -25,7 +25,8 @@ internal static class UpgradeSubcommand
         {
             Notes =
             [
-                "Every voter must be running the release of this command. It names those that do not.",
+                "Every voter must be running the release of this command, or all the same later patch of it. "
+                + "It names those that do not.",
                 "An upgraded cluster of wpaxos, m2paxos or kpaxos keeps the earlier formats until you finish. "
                 + "Afterwards, no replica can be rolled back. Other protocols have nothing to finish.",
                 "Run it on a voter's machine, unless the cluster sets paxi.epochs.changes = on or paxi.admin = on.",
@@ -54,13 +55,16 @@ internal static class UpgradeSubcommand
         IClusterAccess cluster, bool finishes, CancellationToken cancellation)
     {
         var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Admin, cancellation);
+        var hidden = status.VoterReleases.Where(static voter => voter.Release is null)
+            .Select(static voter => voter.Id).ToHashSet();
+        status = hidden.Count == 0 ? status : await ReadWithoutRestAsync(cluster, hidden, cancellation);
         if (status.VotersOfOtherReleases is [_, ..] others)
         {
             return new(ChangeOutcome.Refused, $"every voter must run {Releases.Own}, the release of this command: "
                 + $"{Describe(others)}. Start them with this release, or use the command of the new release");
         }
 
-        var upgraded = $"Every voter runs {Releases.Own}";
+        var upgraded = $"Every voter runs {status.ExpectedRelease}";
         var unfinished = status.VotersWithoutWriteLimits;
         if (unfinished is [] && status.NewestEpoch?.Epoch.Level >= Epoch.HighestLevel)
         {
@@ -77,13 +81,24 @@ internal static class UpgradeSubcommand
 
         if (!finishes)
         {
-            return new(ChangeOutcome.Refused, $"every voter runs {Releases.Own}, but the upgrade is not finished. "
-                + $"When you no longer need a rollback, run `paxi {Name} {Finish}`");
+            return new(ChangeOutcome.Refused, $"every voter runs {status.ExpectedRelease}, but the upgrade is not "
+                + $"finished. When you no longer need a rollback, run `paxi {Name} {Finish}`");
         }
 
+        // The request goes to the REST port of a driver that has one.
+        drivers = drivers.All(hidden.Contains) ? drivers : [.. drivers.Except(hidden)];
         var result =
             await new ChangeRequest<Epoch>(cluster, AdminCalls.FinishUpgrade).SendAsync(drivers, cancellation);
         return result.Reason is null ? Done("The upgrade is finished.") : new(result.Outcome, result.Reason);
+    }
+
+    /// <summary>A voter's machine reaches the Akka.Remote port of every peer, but maybe not its REST port.</summary>
+    private static Task<ClusterStatus> ReadWithoutRestAsync(
+        IClusterAccess cluster, HashSet<ReplicaId> hidden, CancellationToken cancellation)
+    {
+        var replicas = cluster.Settings.Replicas
+            .Select(replica => hidden.Contains(replica.Id) ? replica with { Rest = null } : replica);
+        return ClusterStatus.ReadAsync(cluster.Settings with { Replicas = [.. replicas] }, cluster.Admin, cancellation);
     }
 
     private static ChangeResult<string> Done(string text) => new(ChangeOutcome.Done, null, text);
