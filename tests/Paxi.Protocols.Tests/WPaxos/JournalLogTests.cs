@@ -6,6 +6,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
@@ -92,6 +93,37 @@ public sealed class JournalLogTests
         CrashAndCheck(cluster);
 
         int BytesIn(byte table) => disk.Records(table).Sum(static record => record.Value.Length);
+    }
+
+    /// <summary>A start loads all checkpoints before it executes the logged deletes, so they must fit memory.</summary>
+    [Theory]
+    [InlineData(int.MaxValue)]
+    [InlineData(8)]
+    public void The_checkpoints_of_large_values_do_not_accumulate_after_their_deletes(int writesPerStart)
+    {
+        const int LiveKeys = 24, ValueBytes = 64 << 10, Threshold = 1 << 20;
+        using var cluster = Start(new() { IsNew = true }, $"snapshot.every-bytes = {Threshold}");
+        var (node, value) = (cluster.Node("1.1"), new string('v', ValueBytes));
+        for (var number = 1; number <= 120; number++)
+        {
+            Execute(new Set($"k{number}", value));
+            Execute(new DeleteRange(KeyRange.Of($"k{number - LiveKeys}")));
+            if (number % writesPerStart == 0)
+            {
+                cluster.World.Adopt();
+                cluster.Tell(node.Id, new CheckpointRequest(), static _ => { });
+                Pass(cluster, 0.1);
+                node.Crash();
+                cluster.Start();
+                Pass(cluster, 2);
+            }
+
+            var stored = node.Disk.Records(WPaxosJournal.StateTable).Sum(static record => record.Value.Length);
+            Assert.InRange(stored, 0, (LiveKeys * ValueBytes) + (3 * Threshold));
+        }
+
+        void Execute(Command command) =>
+            Assert.Equal(Outcome.Done, cluster.ClientAt("1.1").Execute(command).Outcome);
     }
 
     [Fact]

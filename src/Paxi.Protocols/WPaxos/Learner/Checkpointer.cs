@@ -341,6 +341,7 @@ internal sealed class Checkpointer(
             var place = table.Clean(_dirty.Dequeue());
             var write = CheckpointAt(place);
             bytes += write.Value.Length;
+            log.OnCheckpoint(write.Value.Length);
             places.Add(place);
             writes.Add(write);
         }

@@ -16,6 +16,10 @@ namespace Paxi.Protocols.WPaxos.Learner;
 /// an object is written about once for three or four slots, and a restart takes time in proportion to the store. A cut
 /// also begins after <see cref="MaxAge"/>, so that deleted values leave an idle journal.
 /// </para>
+/// <para>
+/// A start has all checkpoints in memory before it executes the log, including those that the log deletes. Large values
+/// and fetched states add checkpoints without making the log longer, so a cut also begins after a threshold of those.
+/// </para>
 /// An instance passes to the next epoch with its table, so it must not keep a <see cref="ReplicaContext"/>.
 /// </summary>
 internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
@@ -33,6 +37,9 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
 
     /// <summary>The size at which a cut begins is between one and this many checkpoint thresholds.</summary>
     private const int MaxThresholds = 4;
+
+    /// <summary>Checkpoints of a smaller total size never cause a cut, however low the threshold is.</summary>
+    private const int MinUnloggedBytes = 1 << 20;
 
     /// <summary>
     /// A cut writes this many checkpoints at a time, so that it delays votes only briefly. It writes one for each new
@@ -52,6 +59,9 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
 
     /// <summary>What was logged since the last cut began.</summary>
     private (long Slots, long Bytes) _added;
+
+    /// <summary>The size of the checkpoints that no cut has written, since the last cut began.</summary>
+    private long _unloggedBytes;
 
     private TimeSpan? _recordDueAt;
     private TimeSpan? _cutDueAt;
@@ -110,6 +120,9 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
         _cutDueAt ??= now + MaxAge;
     }
 
+    /// <summary>Call this for each checkpoint of a dirty object, and for each that a starting learner finds.</summary>
+    public void OnCheckpoint(int bytes) => _unloggedBytes += bytes;
+
     /// <summary>Has the next cut write the object's checkpoint.</summary>
     public void MarkBehind(ObjectKey key, TimeSpan now)
     {
@@ -135,7 +148,8 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
         var threshold = options.SnapshotEveryBytes;
         var hasManySlots = _added.Slots >= Math.Max(options.SnapshotEverySlots, (long)SlotsPerObject * table.Objects);
         var isLarge = _added.Bytes >= threshold && _added.Bytes >= Math.Min(storeBytes(), MaxThresholds * threshold);
-        return _cut is null && (hasManySlots || isLarge);
+        var hasManyCheckpoints = _unloggedBytes >= Math.Max(threshold, MinUnloggedBytes);
+        return _cut is null && (hasManySlots || isLarge || hasManyCheckpoints);
     }
 
     /// <summary>Adds the unwritten record to a commit, and its slots to those that become durable.</summary>
@@ -166,7 +180,7 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
         if (_cut is null && HasCutToDo)
         {
             _cut = new Cut(_next, epoch, _added.Bytes) { Left = _behind.Count };
-            (_added, _cutDueAt) = (default, null);
+            (_added, _unloggedBytes, _cutDueAt) = (default, 0, null);
         }
 
         if (_cut is not { } cut)

@@ -105,6 +105,7 @@ internal sealed class LearnerStates(
 
             _observer.Restored(place);
             OnLoaded(place);
+            executedLog.OnCheckpoint(state.Length);
         }
 
         var replay = new SlotExecutor(states, _observer.Executed);
