@@ -113,6 +113,33 @@ public sealed class GroupTests(ITestOutputHelper output)
         Assert.Equal(0, cluster.Count(Ohio, "waiting"));
     }
 
+    /// <summary>Depending on the delay, the group or the large transaction loses its keys to the other.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(60)]
+    [ExtendedData(20)]
+    public void Many_lost_keys_are_taken_back_without_a_round_trip_for_each(int delayMilliseconds)
+    {
+        using var cluster = new ThreeRegionCluster();
+        var world = cluster.Simulated.World;
+        cluster.Do(Ohio, Write("a"));
+        var keys = cluster.Create(Ohio, "d", 200);
+        cluster.Do(California, Write("c"));
+        cluster.Advance(1);
+        var (began, replies) = (world.Now, new List<Reply>());
+
+        cluster.ClientIn(California)
+            .SendOutsideHistory(new Transact([Write("c"), .. keys.Select(static key => Write(key))]), replies.Add);
+        cluster.Advance(delayMilliseconds / 1000.0);
+        Array.ForEach(keys, key =>
+            cluster.ClientIn(Ohio).SendOutsideHistory(new Transact([new Get("a"), Write(key)]), replies.Add));
+        world.Run(() => replies.Count > keys.Length, TimeSpan.FromSeconds(2 * Seconds));
+
+        output.WriteLine($"all have ended after {world.Now - began}");
+        Assert.Equal(keys.Length + 1, replies.Count(static reply => reply.Outcome == Outcome.Done));
+        Assert.InRange((world.Now - began).TotalSeconds, 0, 2);
+    }
+
     [Fact]
     public void A_transaction_sends_only_what_it_changes()
     {

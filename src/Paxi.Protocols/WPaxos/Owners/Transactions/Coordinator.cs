@@ -41,6 +41,12 @@ internal sealed class Coordinator(
 
     /// <summary>The limit for the objects that the running transactions have taken in parallel.</summary>
     private const int MaxParallelObjects = 1024;
+
+    /// <summary>
+    /// An attempt that has had to take this many objects one after another takes the rest in parallel. A group that has
+    /// lost hundreds to a competitor would otherwise block its reserved objects for a round trip for each.
+    /// </summary>
+    private const int MaxSerialObjects = 8;
     private const int MaxAttempts = 6;
 
     /// <summary>The election timeouts for which an attempt may make no progress, and a transaction may wait.</summary>
@@ -217,8 +223,10 @@ internal sealed class Coordinator(
     private void TakeOverInParallel(Transaction transaction)
     {
         var next = transaction.Reserved.Count + 1;
-        if (transaction is not { MayTakeInParallel: true, ParallelObjects: null }
-            || _parallelObjects + transaction.Objects.Length - next > MaxParallelObjects)
+        var isDue = transaction is { MayTakeInParallel: true, ParallelObjects: null }
+            or { SerialObjects: >= MaxSerialObjects };
+        var ofOthers = _parallelObjects - (transaction.ParallelObjects ?? 0);
+        if (!isDue || ofOthers + transaction.Objects.Length - next > MaxParallelObjects)
         {
             return;
         }
@@ -226,8 +234,8 @@ internal sealed class Coordinator(
         ObjectKey[] foreign = [.. transaction.Objects.Skip(next).Where(key => !owners.Table[key].IsOwned)];
         if (_routing.MayReserve(foreign))
         {
-            transaction.ParallelObjects = foreign.Length;
-            _parallelObjects += foreign.Length;
+            (transaction.ParallelObjects, transaction.SerialObjects) = (foreign.Length, 0);
+            _parallelObjects = ofOthers + foreign.Length;
             Array.ForEach(foreign, owners.TakeOver);
         }
     }
@@ -239,6 +247,8 @@ internal sealed class Coordinator(
         var key = transaction.Objects[transaction.Reserved.Count];
         if (reservations.TryAcquire(key, transaction))
         {
+            var startsPhase1 = !owners.Table[key].IsOwned && owners.Table.Find(key) is not { IsPreparing: true };
+            transaction.SerialObjects += startsPhase1 ? 1 : 0;
             owners.Claim(key)
                 .Tell(new Reserve(transaction.Number, IsFirst: transaction.Reserved.Count == 0), router.Actor);
         }

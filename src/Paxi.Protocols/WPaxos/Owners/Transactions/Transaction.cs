@@ -17,11 +17,14 @@ internal abstract class Transaction(long number, ObjectKey[] objects, int failur
 
     public int Failures => failures;
 
-    /// <summary>Whether phase 1 may run for later objects before the earlier ones are reserved.</summary>
+    /// <summary>Whether phase 1 may run for the later objects at once, before the earlier ones are reserved.</summary>
     public abstract bool MayTakeInParallel { get; }
 
     /// <summary>The number of objects whose phase 1 was started in parallel; null until then.</summary>
     public int? ParallelObjects { get; set; }
+
+    /// <summary>The number of objects whose phase 1 began only at their turn, since the last parallel start.</summary>
+    public int SerialObjects { get; set; }
 
     /// <summary>The ID that the shares carry. Null until the first share is proposed.</summary>
     public TransactionId? Id { get; set; }
