@@ -92,6 +92,27 @@ public sealed class JournalReplayTests
         Assert.Equal((1, isDamaged), (replay.Skipped, replay.HasDamagedEntry));
     }
 
+    /// <summary>Until a fetched state is stored, the votes for the key's later writes are useless too.</summary>
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("m2paxos")]
+    public void The_journal_of_a_replica_that_has_caught_up_soon_has_what_it_missed(string algorithm)
+    {
+        using var cluster = new PlainCluster(algorithm, 1, 3);
+        var (owner, late) = (cluster.Replicas[0], cluster.Replicas[2]);
+        cluster.Do(owner, Set("k", "before"));
+        cluster[late].Crash();
+        cluster.Do(owner, Set("k", "missed"));
+        cluster.Do(owner, Set("k", "missed too"));
+        cluster.Pass();
+        cluster[late].Start();
+        cluster.Pass();
+        cluster.Do(owner, Set("k", "after"));
+        cluster.Pass(3);
+
+        Assert.Equal("after", Keys(cluster.Replay(late))["k"]);
+    }
+
     [Fact]
     public void A_checkpoint_saves_what_another_zone_decided_alone()
     {

@@ -14,7 +14,7 @@ namespace Paxi.Protocols.WPaxos.Learner;
 /// state. A checkpoint of the dirty objects begins:
 /// <list type="bullet">
 /// <item>after the configured number of slots or bytes;</item>
-/// <item>after a delay, when many objects are dirty or results have expired;</item>
+/// <item>after a delay, when many objects are dirty, a state was fetched, or results have expired;</item>
 /// <item>earlier on a disk with little room;</item>
 /// <item>when the acceptor asks, so that it can delete votes;</item>
 /// <item>while the sync role waits for slots to become durable;</item>
@@ -72,7 +72,7 @@ internal sealed class Checkpointer(
     /// <summary>Whether a checkpoint is due as soon as any object is dirty.</summary>
     private bool _isWanted;
 
-    /// <summary>When a checkpoint is due because many objects have changed, or results have expired.</summary>
+    /// <summary>When a checkpoint is due because of many changes, a fetched state, or expired results.</summary>
     private TimeSpan? _rewriteAt;
 
     /// <summary>Whether the disk has room to store new slots twice: in the log, and later in checkpoints.</summary>
@@ -89,24 +89,18 @@ internal sealed class Checkpointer(
     {
         if (!MayLog || !log.TryAdd(proposal, context.Epoch.Number, now))
         {
-            OnChanged(proposal.Place, proposal.Size, now);
+            OnUnlogged(proposal.Place, proposal.Size, now);
         }
     }
 
-    /// <summary>Call this for a change that is not logged, such as a fetched state.</summary>
-    public void OnChanged(Place place, long bytes, TimeSpan now)
+    /// <summary>
+    /// Schedules a checkpoint of a fetched state. Until then, a backup from this journal lacks that state and all later
+    /// slots of the object, because the journal has no votes for the missed slots.
+    /// </summary>
+    public void OnFetched(Place place, long bytes, TimeSpan now)
     {
-        MarkDirty(place);
-        _slotsSince++;
-        _bytesSince += bytes;
-        DirtyBytes += bytes;
-
-        // Only changes since the last checkpoint began count, and not the objects that it has yet to write.
-        var isDueSooner = _rewriteAt is { } due && due <= now + s_maxDelay;
-        if (Math.Min(_slotsSince, _dirty.Count - _leftToWrite) >= ManyObjects && !isDueSooner)
-        {
-            _rewriteAt = now + s_maxDelay;
-        }
+        OnUnlogged(place, bytes, now);
+        RewriteSoon(now);
     }
 
     /// <summary>
@@ -201,6 +195,23 @@ internal sealed class Checkpointer(
             WriteSlice();
         }
     }
+
+    private void OnUnlogged(Place place, long bytes, TimeSpan now)
+    {
+        MarkDirty(place);
+        _slotsSince++;
+        _bytesSince += bytes;
+        DirtyBytes += bytes;
+
+        // Only changes since the last checkpoint began count, and not the objects that it has yet to write.
+        if (Math.Min(_slotsSince, _dirty.Count - _leftToWrite) >= ManyObjects)
+        {
+            RewriteSoon(now);
+        }
+    }
+
+    private void RewriteSoon(TimeSpan now) =>
+        _rewriteAt = _rewriteAt < now + s_maxDelay ? _rewriteAt : now + s_maxDelay;
 
     /// <summary>The request's own type serves as the reply. Call this only while no slice is being written.</summary>
     private void AnswerRequesters()

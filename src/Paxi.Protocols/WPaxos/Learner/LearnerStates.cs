@@ -74,7 +74,7 @@ internal sealed class LearnerStates(
         RestoredCount++;
         backups.OnFetched(state.From);
         var now = clock.MonotonicClock;
-        checkpointer.OnChanged(place, place.Object.Length + state.State.Length, now);
+        checkpointer.OnFetched(place, place.Object.Length + state.State.Length, now);
         ReportChange(place, now);
         _observer.Restored(place);
         return true;
