@@ -48,7 +48,7 @@ internal sealed class EpochComponents
         Proposer = new(host, state, options, acceptor, random, () => context.DiskAllowance(electionTimeout));
 
         var roles = new RoleControl(host, state, quorumsOf);
-        var rules = new MembershipRules(state, options, quorumsOf, Peers, Journals, InSync);
+        var rules = new MembershipRules(host, state, options, quorumsOf, Peers, Journals, InSync);
         var probe = new QuorumProbe(host, state, options, Journals, rules);
         var report = new LostJournalReport(state, options, store, changesMembers, Journals);
         Conflicts = new(host, state, options, configured, Journal, Journals, foreignPeers, Heartbeats, roles);

@@ -45,7 +45,11 @@ public abstract class QuorumSystem
     public abstract bool IsPhase2Quorum(VoteSet votes);
 
     /// <summary>Whether these replicas include a quorum of each phase. Non-members are ignored.</summary>
-    public bool HasBothQuorums(IEnumerable<ReplicaId> replicas) => HasBothQuorums(SetOf(replicas));
+    public bool HasBothQuorums(IEnumerable<ReplicaId> replicas)
+    {
+        var votes = SetOf(replicas);
+        return IsPhase1Quorum(votes) && IsPhase2Quorum(votes);
+    }
 
     /// <summary>
     /// A smallest phase-1 quorum that starts with the member at index <paramref name="self"/> and its zone. A quorum
@@ -128,9 +132,6 @@ public abstract class QuorumSystem
 
     /// <summary>Whether every phase-1 quorum has a member among these.</summary>
     public bool BlocksPhase1(VoteSet members) => !IsPhase1Quorum(Everyone.Except(members));
-
-    /// <summary>Whether these members include a quorum of each phase.</summary>
-    internal bool HasBothQuorums(VoteSet members) => IsPhase1Quorum(members) && IsPhase2Quorum(members);
 
     /// <summary>The members among these replicas.</summary>
     internal VoteSet SetOf(IEnumerable<ReplicaId> replicas) =>

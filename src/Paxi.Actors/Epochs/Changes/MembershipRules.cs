@@ -9,9 +9,12 @@ namespace Paxi.Actors.Epochs.Changes;
 /// <summary>The conditions under which a change of the voters or of the placement may begin and end.</summary>
 /// <param name="quorumsOf">The protocol's quorums for a set of voters.</param>
 internal sealed class MembershipRules(
-    IEpochState state, EpochOptions options, Func<ImmutableArray<ReplicaId>, QuorumSystem> quorumsOf,
+    IEpochHost host, IEpochState state, EpochOptions options, Func<ImmutableArray<ReplicaId>, QuorumSystem> quorumsOf,
     EpochPeers peers, MemberJournals journals, InSyncSet inSync)
 {
+    /// <summary>In a joint epoch, a member that is silent for this many heartbeat intervals may have failed.</summary>
+    private const int SilentIntervals = 4;
+
     private (Epoch Joint, KeyGroup[] Groups)? _groups;
 
     /// <summary>Why the change with this joint epoch is impossible, in one line; null if it is possible.</summary>
@@ -135,10 +138,13 @@ internal sealed class MembershipRules(
             return epoch.Voters.All(voter => peers.IsSynced(voter, epoch.Number));
         }
 
+        var since = host.Now - (SilentIntervals * options.BeatInterval);
+        var running = epoch.Voters.Where(
+            voter => peers.NumberOf(voter) == epoch.Number && peers.IsHeardSince(voter, since));
         return isKnown && ChangingGroups(epoch).All(group =>
             group.Old.Blocks(peers.MembersIn(group.Old, epoch.Number, synced: false))
             && group.New.BlocksPhase1(peers.MembersIn(group.New, epoch.Number, synced: true))
-            && group.New.HasBothQuorums(peers.MembersIn(group.New, epoch.Number, synced: false)));
+            && group.New.HasBothQuorums(running));
     }
 
     /// <summary>Explains why a change to these voters has not begun, in one line.</summary>

@@ -58,7 +58,7 @@ namespace Paxi.Actors.Epochs;
 //      lower ballot wins in epoch n + 2.
 //
 // A and B can hold although the new voters have no quorum, and such voters could not even undo the change. So the new
-// voters that have stored epoch n + 1 must also include a quorum of each phase.
+// voters that have recently reported epoch n + 1 must also include a quorum of each phase.
 //
 // The replica that received the request proposes epoch n + 2 as soon as all this holds. The other members do so after a
 // delay, so that the change completes even if that replica fails. If the new voters are not ready in time, it proposes

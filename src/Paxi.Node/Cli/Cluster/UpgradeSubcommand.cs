@@ -85,8 +85,8 @@ internal static class UpgradeSubcommand
                 + $"finished. When you no longer need a rollback, run `paxi {Name} {Finish}`");
         }
 
-        // The request goes to the REST port of a driver that has one.
-        drivers = drivers.All(hidden.Contains) ? drivers : [.. drivers.Except(hidden)];
+        // The request needs the REST port of a driver that has one, so those whose port was silent come last.
+        drivers = [.. drivers.OrderBy(hidden.Contains)];
         var result =
             await new ChangeRequest<Epoch>(cluster, AdminCalls.FinishUpgrade).SendAsync(drivers, cancellation);
         return result.Reason is null ? Done("The upgrade is finished.") : new(result.Outcome, result.Reason);
