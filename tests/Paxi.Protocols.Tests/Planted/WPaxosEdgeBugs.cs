@@ -28,13 +28,14 @@ internal static class WPaxosEdgeBugs
             Plants = Acceptor(Seams.Hands(static context => context.Sending((_, message) =>
                 message is Promise { IsLast: false } promise ? Whole(promise, context) : message))),
         },
-        OfThree("votes from before a restart do not count", "a checkpoint is due by what was executed since the start alone",
-            $"{Released}: after some deployments no write was possible") with
+        OfThree("size of the votes does not count", "neither the acceptor nor the learner begins a checkpoint by size",
+            $"{Released}, in which votes accumulated over restarts until no write was possible") with
         {
             Checks = [VotesBounded],
-            Seeds = 1000,
-            Plans = Only("many restarts", static plan => plan.Focus == RunFocus.Restarts),
-            Plants = Acceptor(Seams.Hands(static context => context.WithSettings("snapshot.every-bytes = 64M"))),
+            Plans = new("checkpoints after 1 KiB", static plan =>
+                plan with { Settings = $"{plan.Settings}snapshot.every-slots = 1000\nsnapshot.every-bytes = 1k\n" }),
+            Plants = Acceptor(Seams.Hands(WithRareCheckpoints))
+                .Add(WPaxosRoles.Learner, Seams.Hands(WithRareCheckpoints)),
         },
         OfThree("dead owner that is waited for", "nobody is suspected, so requests go to an owner that is gone for good",
             "Paxi's WPaxos, which has no failure detector") with
@@ -111,6 +112,9 @@ internal static class WPaxosEdgeBugs
     private static PlanChange Only(string what, Func<FaultPlan, bool> has) => new($"seeds with {what}", plan => has(plan) ? plan : null);
 
     private static PlanChange Lasts(LastingKind kind, string what) => new($"seeds in which {what}", plan => plan.Lasting?.Kind == kind ? plan : null);
+
+    private static ReplicaContext WithRareCheckpoints(ReplicaContext context) =>
+        context.WithSettings("snapshot.every-bytes = 64M");
 
     private static ReplicaContext Emptied(ReplicaContext context) => context.Without(static (_, _) => true);
 
