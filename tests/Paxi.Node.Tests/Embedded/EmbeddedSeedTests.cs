@@ -217,7 +217,7 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
 
         var start = await BeginEmptyStartAsync(2, listsItself: true);
 
-        await UntilNotReadyAsync(PaxiOf(2), "a running cluster according to 3.1", start);
+        await UntilNotReadyAsync(PaxiOf(2), "replica 3.1 takes it for a member of a running cluster", start);
         Assert.False(start.IsCompleted);
     }
 
