@@ -102,7 +102,9 @@ public sealed class EpochsTests
         Assert.Empty(answers);
         Assert.True(cluster.Told[Id("1.2")][^1].IsJoint);
         cluster.Run(5);
-        Assert.Equal("the new voters were not synced in time; the members are as before", Assert.Single(answers).Error);
+        Assert.Equal(
+            "the new voters were not synced in time, or too few of them are running; the members are as before",
+            Assert.Single(answers).Error);
         Assert.Equal(new Epoch(3, s_three), cluster.Told[Id("1.2")][^1]);
     }
 

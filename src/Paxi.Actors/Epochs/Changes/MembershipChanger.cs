@@ -204,7 +204,7 @@ internal sealed class MembershipChanger(
                 host.StartTimer(Timer, ChangeTimedOut.Instance, rest);
                 break;
             case var _ when epoch.IsJoint:
-                RollBack(change, "the new voters were not synced in time");
+                RollBack(change, "the new voters were not synced in time, or too few of them are running");
                 return true;
             case var _ when epoch != state.Durable:
                 GiveUp($"{late}: {state.Self} is still storing epoch {epoch.Number}");
