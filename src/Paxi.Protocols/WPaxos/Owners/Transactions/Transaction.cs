@@ -66,7 +66,7 @@ internal sealed class ClientTransaction(long number, TransactionRequest[] reques
     /// <summary>The unfinished transaction that made this attempt fail; null if there was none.</summary>
     public TransactionId? BlockedBy => Step is TransactionStep.Reserving ? Reserved.LastOrDefault()?.Tie?.Id : null;
 
-    /// <summary>A retry must not disturb a competing transaction before it has won the objects in front.</summary>
+    /// <summary>A retry takes its first objects one at a time, so that it does not disturb a competitor.</summary>
     public override bool MayTakeInParallel => Failures == 0;
 
     /// <summary>Whether its last slot is decided.</summary>
