@@ -154,6 +154,9 @@ public sealed class ClusterMembershipTests
             await cluster.KillAsync(index);
             cluster.Start(index);
             await cluster.UntilPutAsync(index, "key", "after");
+
+            // A replica serves before it is admitted. Killing the member that is admitting it would lose another join.
+            await UntilListsItselfAsync(cluster, index);
         }
 
         for (var index = 0; index < 3; index++)
@@ -161,6 +164,13 @@ public sealed class ClusterMembershipTests
             await UntilMembersAsync(cluster, index, 0, 1, 2);
         }
     }
+
+    /// <summary>A node is not Up before the clusters are united, so any state of a member counts.</summary>
+    private static Task UntilListsItselfAsync(ProcessCluster cluster, int index) => cluster.UntilAsync(
+        $"{cluster.Id(index)} lists itself", async () => await cluster.StatusAsync(index, status => status
+            .GetProperty("members").EnumerateArray()
+            .Single(member => member.GetProperty("id").GetString() == cluster.Id(index))
+            .GetProperty("cluster").GetString()) is not (null or "none" or "absent"));
 
     private static Task UntilAdmittedAsync(ProcessCluster cluster, int index) => cluster.UntilAsync(
         $"{cluster.Id(index)} is admitted", async () => await MembersAsync(cluster, index) is { Length: > 0 });

@@ -10,6 +10,7 @@ namespace Paxi.Node.Hosting;
 /// <remarks>
 /// In each round, it asks the voters for their members, and joins the voter that most of them list. A node that was
 /// removed unnoticed, or that is in a second cluster, therefore attracts no others, and a rolling restart unites them.
+/// Each node must be admitted before the next one is killed, because Akka loses a join that nobody has announced.
 /// If no voter is a member, the seed nodes form the cluster. If they fail to, a voter forms it once it hears a majority
 /// of voters that have not joined. It waits longer for each voter with a lower ID that runs.
 /// </remarks>
