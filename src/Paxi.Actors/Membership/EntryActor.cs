@@ -5,7 +5,6 @@ using Akka.Cluster;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
-using Paxi.Remoting.Transport.Connections;
 using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Actors.Membership;
@@ -111,9 +110,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
 
     private void OnProbed(Probed probed)
     {
-        // A process of another cluster at the address proves as much as a refused connection does.
-        var isGone = probed.IsRefused
-            || ClusterIds.Find(Context.System)?.IsForeign(probed.Address) == true;
+        var isGone = probed.IsNodeGone(Context.System);
         _refusals[probed.Address] = isGone ? _refusals.GetValueOrDefault(probed.Address) + 1 : 0;
         var state = _cluster.State;
         if (state.Members.IsEmpty)

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
 using Paxi.Actors.Membership;
+using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.Hosting;
 
@@ -13,6 +14,8 @@ namespace Paxi.Node.Hosting;
 /// Each node must be admitted before the next one is killed, because Akka loses a join that nobody has announced.
 /// If no voter is a member, the seed nodes form the cluster. If they fail to, a voter forms it once it hears a majority
 /// of voters that have not joined. It waits longer for each voter with a lower ID that runs.
+/// It also waits for a voter that it has heard and that has fallen silent, until that voter answers or its process is
+/// gone. Such a voter may have formed a cluster, and two clusters never merge.
 /// </remarks>
 internal sealed class FormationActor : ReceiveActor, IWithTimers
 {
@@ -37,6 +40,9 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
 
     /// <summary>The voters that were heard in this round. The picture is null if one has only asked.</summary>
     private readonly Dictionary<Address, ClusterPicture?> _heard = [];
+
+    /// <summary>The voters that were heard in any round, and whose processes may still run.</summary>
+    private readonly HashSet<Address> _everHeard = [];
     private string[] _removed = [];
     private (int Rank, int Rounds) _waited;
     private bool _hasEntry;
@@ -49,6 +55,7 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
     {
         (_seeds, _isFirstStart, _voters, _hasEpoch) = (seeds, isFirstStart, voters, hasEpoch);
         Receive<RoundEnded>(_ => EndRound());
+        Receive<Probed>(OnProbed);
         Receive<ClusterEvent.MemberRemoved>(removed => OnRemoved(removed.Member.UniqueAddress));
         Receive<string>(static text => text == Question, _ =>
         {
@@ -93,11 +100,20 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
         if (OtherVoters.Contains(node))
         {
             _heard[node] = picture ?? _heard.GetValueOrDefault(node);
+            _everHeard.Add(node);
         }
 
         if (!_hasEntry && OtherVoters.All(_heard.ContainsKey))
         {
             EndRound();
+        }
+    }
+
+    private void OnProbed(Probed probed)
+    {
+        if (probed.IsNodeGone(Context.System))
+        {
+            _everHeard.Remove(probed.Address);
         }
     }
 
@@ -113,7 +129,10 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
         var present = voters.FindAll(voter => voter.Equals(self) || _heard.ContainsKey(voter));
         var chosen = ClusterPicture.ChooseToJoin([.. _heard.Values.OfType<ClusterPicture>()]);
         var member = chosen is null ? null : _heard.First(voter => voter.Value == chosen).Key;
-        var rank = member is null && 2 * present.Count > voters.Count && _hasEpoch() ? present.IndexOf(self) : -1;
+        var silent = voters.Except(present).Where(_everHeard.Contains).ToList();
+        silent.ForEach(voter => PortProbe.Ask(voter, Self));
+        var mayForm = member is null && silent.Count == 0 && 2 * present.Count > voters.Count && _hasEpoch();
+        var rank = mayForm ? present.IndexOf(self) : -1;
         _waited = (rank, rank == _waited.Rank ? _waited.Rounds + 1 : 1);
         StartEntry(member is null ? _seeds : []);
         if (member is not null || (rank >= 0 && _waited.Rounds >= (rank + 1) * RoundsPerVoter))

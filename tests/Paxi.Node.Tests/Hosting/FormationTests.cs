@@ -1,6 +1,9 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Akka.Actor;
 using Akka.Cluster;
+using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Node.Hosting;
@@ -25,6 +28,34 @@ public sealed class FormationTests
         await cluster.StartAsync(first, second);
 
         await cluster.UntilMembersAsync(second, $"1.{first}:Up 1.{second}:Up");
+    }
+
+    /// <summary>The first seed may have formed a cluster just before it paused, and two clusters never merge.</summary>
+    [Fact]
+    public async Task A_majority_waits_for_a_voter_that_fell_silent_until_its_port_is_closed()
+    {
+        await using var cluster = new TestCluster(3, "journal = memory\n epochs.beat-interval = 100ms");
+        var (first, second) = (cluster.Settings.Replicas[0].Remote, cluster.Settings.Replicas[1].Remote);
+        var paused = ActorSystem.Create(first.System, ConfigurationFactory
+            .ParseString($"akka.remote.dot-netty.tcp.port = {first.Port}")
+            .WithFallback(SystemConfiguration.Client(cluster.Settings)));
+        try
+        {
+            var questions = new ConcurrentQueue<Address>();
+            paused.ActorOf(Props.Create(() => new AnswersOnce(questions)), FormationActor.Name);
+            await cluster.StartAsync(2, 3);
+
+            // Without the first seed, 1.2 forms the cluster after two rounds, and then asks no more.
+            await cluster.UntilAsync("1.2 has asked in five rounds or is a member", async () =>
+                questions.Count(second.Equals) >= 5 || await cluster.MembersAsync(2) != "");
+            Assert.Equal(("", ""), (await cluster.MembersAsync(2), await cluster.MembersAsync(3)));
+        }
+        finally
+        {
+            await paused.Terminate();
+        }
+
+        await cluster.UntilMembersAsync(3, "1.2:Up 1.3:Up");
     }
 
     [Fact]
@@ -60,6 +91,20 @@ public sealed class FormationTests
         {
             await stop.CancelAsync();
             Assert.Equal(0, await run);
+        }
+    }
+
+    /// <summary>Tells each node once that it is in no cluster, and then only records the questions.</summary>
+    private sealed class AnswersOnce(ConcurrentQueue<Address> questions) : UntypedActor
+    {
+        protected override void OnReceive(object message)
+        {
+            if (!questions.Contains(Sender.Path.Address))
+            {
+                Sender.Tell(new ClusterPicture("first", [], [], []).ToText());
+            }
+
+            questions.Enqueue(Sender.Path.Address);
         }
     }
 }
