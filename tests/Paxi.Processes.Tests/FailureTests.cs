@@ -72,6 +72,13 @@ public sealed class FailureTests(ITestOutputHelper output)
     {
         await using var cluster = new ProcessCluster(3, "read = leader");
         await cluster.StartAllAsync();
+
+        // Replicas serve before Akka.Cluster has formed, and only a member can become reachable again.
+        foreach (var index in cluster.Zone(1))
+        {
+            await ClusterMembershipTests.UntilMembersAsync(cluster, index, 0, 1, 2);
+        }
+
         await using var clients = RecordedClients.Start(cluster);
         await clients.UntilAcknowledgedAsync(100);
 
