@@ -116,6 +116,42 @@ public sealed class HealthTests
     }
 
     [Theory]
+    [InlineData(4, "grid.fz = 1")]
+    [InlineData(3, "grid.fz = 0")]
+    public void A_replica_that_restarts_without_a_phase_1_quorum_is_not_ready(int zones, string settings)
+    {
+        using var cluster = Started("wpaxos", new() { Zones = zones, Nodes = 1, Settings = settings });
+        var (peer, lost) = (new ReplicaId(2, 1), cluster.Nodes.Where(static node => node.Id.Zone > 2).ToList());
+        lost.ForEach(static node => node.Crash());
+        Run(cluster, 4);
+        AssertReady(cluster, s_one, peer);
+        Write(cluster);
+
+        cluster.Node(s_one).Restart();
+        Run(cluster, 10);
+        Assert.NotEqual(Outcome.Done, cluster.AddClient([s_one]).Execute(new Set("key", new byte[1])).Outcome);
+        Assert.NotEqual(Outcome.Done, cluster.AddClient([s_one]).Execute(new Set("new", new byte[1])).Outcome);
+        Assert.StartsWith("no quorum", WhyNotReady(cluster, s_one), StringComparison.Ordinal);
+
+        lost[0].Start();
+        Run(cluster, 3);
+        AssertReady(cluster, s_one, peer);
+        Write(cluster);
+    }
+
+    [Fact]
+    public void A_zone_that_keeps_its_keys_over_a_restart_is_ready_alone()
+    {
+        using var cluster = Started("vpaxos", new() { Zones = 3, Nodes = 1 });
+        cluster.Node(new ReplicaId(2, 1)).Crash();
+        cluster.Node(new ReplicaId(3, 1)).Crash();
+        cluster.Node(s_one).Restart();
+        Run(cluster, 5);
+        AssertReady(cluster, s_one);
+        Write(cluster);
+    }
+
+    [Theory]
     [InlineData("paxos")]
     [InlineData("chain")]
     [InlineData("wpaxos")]

@@ -60,6 +60,9 @@ internal sealed class PeerContacts(
 
     public bool Hears(ReplicaId id, TimeSpan now) => StateOf(id, now) is ContactState.OneWay or ContactState.Connected;
 
+    /// <summary>Whether any envelope of the peer has arrived since this replica started.</summary>
+    public bool HasEverHeard(ReplicaId id) => PeerOf(id).Contact != ContactState.Awaited;
+
     /// <summary>Whether this replica lacks slots that the peer had executed when their contact began.</summary>
     /// <remarks>Later slots do not count, because under load a replica is always a little behind.</remarks>
     public bool IsBehind(ReplicaId id, TimeSpan now) => Hears(id, now) && PeerOf(id).FirstHashes?.Any(first =>

@@ -71,6 +71,11 @@ internal sealed class ClusterQuorums
             || SatisfiesProtocol(available)
         : Rules.Any(rule => CanCommit(rule.Quorums, available));
 
+    /// <summary>Whether the voters can elect a leader or an owner for at least one key.</summary>
+    public bool AcquiresSomeKeys(HashSet<ReplicaId> available) => Rules.IsEmpty
+        ? SatisfiesProtocol(available)
+        : Rules.Any(rule => rule.Quorums.HasBothQuorums(available));
+
     /// <summary>Whether these voters would serve all keys after the others have failed.</summary>
     /// <remarks>A majority removes a failed replica from the in-sync replica set, unless it is the last one.</remarks>
     public bool SurvivesWith(HashSet<ReplicaId> survivors) => _hasInSyncSet

@@ -12,7 +12,7 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
     /// <summary>The reason for a status that has none yet; null if the replica is healthy.</summary>
     public string? FindProblem(ParsedStatus status) =>
         disk.CheckForStall() ?? FindDivergence(status.Machine) ?? FindMismatch(status.Links) ?? FindMissingVote()
-        ?? FindLostQuorum(status.Links) ?? FindLag(status.Links);
+        ?? FindLostQuorum(status.Links) ?? FindStartWithoutQuorum(status.Links) ?? FindLag(status.Links);
 
     /// <summary>A difference from a minority does not count, or one replica would make all others unhealthy.</summary>
     private static string? FindDivergence(MachineStatus machine)
@@ -66,5 +66,23 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
             || new ClusterQuorums(protocol, context).CommitsSomeKeys([.. voters.Except(missing)], context.Self.Zone)
             ? null
             : $"{ReasonMarkers.NoQuorum}: {string.Join(", ", missing)} cannot vote or cannot be reached";
+    }
+
+    /// <summary>
+    /// A phase-2 quorum serves only the keys that already have an owner, and a restarted replica owns none. A protocol
+    /// that moves objects stores their owners in its logs instead.
+    /// </summary>
+    private string? FindStartWithoutQuorum(LinksStatus links)
+    {
+        if (links.NeverHeard.IsEmpty || protocol.Promises is not { Owners: true, MovesObjects: false })
+        {
+            return null;
+        }
+
+        HashSet<ReplicaId> heard = [.. context.Epoch.Members.Except(links.NeverHeard)];
+        return new ClusterQuorums(protocol, context).AcquiresSomeKeys(heard)
+            ? null
+            : $"{ReasonMarkers.NoQuorum}: the replica cannot own a key, because it has not reached "
+                + $"{string.Join(", ", links.NeverHeard)} since it started";
     }
 }

@@ -50,6 +50,7 @@ internal static class StatusParser
         Active: links.Ids(StatusKeys.Active),
         Unavailable: links.Ids(StatusKeys.Unavailable),
         Awaited: links.Ids(StatusKeys.Awaited),
+        NeverHeard: links.Ids(StatusKeys.NeverHeard),
         Ahead: links.Ids(StatusKeys.Behind),
         Mismatched: links.Ids(StatusKeys.Mismatched),
         Difference: links.Text(StatusKeys.Difference),
