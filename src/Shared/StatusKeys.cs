@@ -11,7 +11,7 @@ internal static class StatusKeys
     public const string Active = "active";
     public const string Unavailable = "unavailable";
     public const string Awaited = "awaited";
-    public const string NeverHeard = "never-heard";
+    public const string WithoutKeys = "without-keys";
     public const string Behind = "behind";
     public const string Mismatched = "mismatched";
     public const string Difference = "difference";

@@ -118,25 +118,44 @@ public sealed class HealthTests
     [Theory]
     [InlineData(4, "grid.fz = 1")]
     [InlineData(3, "grid.fz = 0")]
-    public void A_replica_that_restarts_without_a_phase_1_quorum_is_not_ready(int zones, string settings)
+    public void Replicas_that_all_restart_without_a_phase_1_quorum_are_not_ready(int zones, string settings)
     {
         using var cluster = Started("wpaxos", new() { Zones = zones, Nodes = 1, Settings = settings });
         var (peer, lost) = (new ReplicaId(2, 1), cluster.Nodes.Where(static node => node.Id.Zone > 2).ToList());
         lost.ForEach(static node => node.Crash());
-        Run(cluster, 4);
+        cluster.Node(peer).Restart();
+        Run(cluster, 10);
+
+        // The restarted replica forwards to the owner.
         AssertReady(cluster, s_one, peer);
-        Write(cluster);
+        Assert.Equal(Outcome.Done, cluster.AddClient([peer]).Execute(new Set("key", new byte[1])).Outcome);
 
         cluster.Node(s_one).Restart();
         Run(cluster, 10);
         Assert.NotEqual(Outcome.Done, cluster.AddClient([s_one]).Execute(new Set("key", new byte[1])).Outcome);
         Assert.NotEqual(Outcome.Done, cluster.AddClient([s_one]).Execute(new Set("new", new byte[1])).Outcome);
         Assert.StartsWith("no quorum", WhyNotReady(cluster, s_one), StringComparison.Ordinal);
+        Assert.StartsWith("no quorum", WhyNotReady(cluster, peer), StringComparison.Ordinal);
 
         lost[0].Start();
         Run(cluster, 3);
         AssertReady(cluster, s_one, peer);
         Write(cluster);
+    }
+
+    [Fact]
+    public void Zones_that_own_no_key_are_not_ready_without_a_phase_1_quorum()
+    {
+        using var cluster = Started("wpaxos", new() { Zones = 3, Nodes = 1, Settings = "grid.fz = 0" });
+        var peer = new ReplicaId(2, 1);
+        AssertReady(cluster, s_one, peer);
+        cluster.Node(s_one).Crash();
+        Run(cluster, 4);
+
+        Assert.Equal(
+            "no quorum: 1.1 cannot vote or cannot be reached, and the remaining voters own no key",
+            WhyNotReady(cluster, peer));
+        Assert.NotEqual(Outcome.Done, cluster.AddClient([peer]).Execute(new Set("new", new byte[1])).Outcome);
     }
 
     [Fact]

@@ -81,6 +81,20 @@ public sealed class ReadinessTests : IDisposable
     }
 
     [Fact]
+    public void A_zone_that_only_sends_is_no_part_of_a_phase_1_quorum()
+    {
+        Start("wpaxos", "grid.fz = 0");
+        Cut(inbound: true, outbound: false);
+        _cluster.Node(s_first).Restart();
+        _cluster.Node(s_second).Restart();
+        Run(10);
+        Assert.Contains("the remaining voters own no key", ProblemOf(s_first)?.Message, StringComparison.Ordinal);
+
+        Cut(inbound: false, outbound: false);
+        UntilReady(s_first);
+    }
+
+    [Fact]
     public void An_isolated_zone_stays_ready_and_serves_its_own_prefix()
     {
         Start("wpaxos", LocalRule);

@@ -50,7 +50,7 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
                 local.Voters.Where(voter => voter == local.Self || contacts.Hears(voter, now)));
             yield return (StatusKeys.Awaited,
                 others.Where(peer => contacts.StateOf(peer, now) == ContactState.Awaited));
-            yield return (StatusKeys.NeverHeard, others.Where(peer => !contacts.HasEverHeard(peer)));
+            yield return (StatusKeys.WithoutKeys, contacts.WithoutKeys(local.Self, local.Voters));
             yield return (StatusKeys.Behind, others.Where(peer => contacts.IsBehind(peer, now)));
         }
 

@@ -60,8 +60,9 @@ internal sealed class PeerContacts(
 
     public bool Hears(ReplicaId id, TimeSpan now) => StateOf(id, now) is ContactState.OneWay or ContactState.Connected;
 
-    /// <summary>Whether any envelope of the peer has arrived since this replica started.</summary>
-    public bool HasEverHeard(ReplicaId id) => PeerOf(id).Contact != ContactState.Awaited;
+    /// <summary>The voters that have reported that they own no key, which may include this replica.</summary>
+    public IEnumerable<ReplicaId> WithoutKeys(ReplicaId self, IEnumerable<ReplicaId> voters) =>
+        voters.Where(id => id == self ? published.OwnsNoKeys : PeerOf(id).OwnsNoKeys);
 
     /// <summary>Whether this replica lacks slots that the peer had executed when their contact began.</summary>
     /// <remarks>Later slots do not count, because under load a replica is always a little behind.</remarks>
@@ -99,7 +100,8 @@ internal sealed class PeerContacts(
         }
 
         var hears = hasRoles && Hears(to, now) ? StampFlags.Hears : StampFlags.None;
-        return stamp with { Flags = stamp.Flags | StampFlags.ReportsContact | hears };
+        var flags = stamp.Flags | StampFlags.ReportsContact | hears;
+        return stamp with { Flags = flags, OwnsNoKeys = published.OwnsNoKeys };
     }
 
     /// <summary>Records an accepted envelope of this replica's epoch.</summary>
@@ -114,6 +116,7 @@ internal sealed class PeerContacts(
             var isHeard = stamp.Seen?.IsSameRun(journal.Lineage.Position) == true
                 && (stamp.Has(StampFlags.Hears) || !stamp.Has(StampFlags.ReportsContact));
             (peer.Flags, peer.Contact) = (stamp.Flags, isHeard ? ContactState.Connected : ContactState.OneWay);
+            peer.OwnsNoKeys = stamp.OwnsNoKeys;
         }
         else if (isNew)
         {
@@ -143,6 +146,9 @@ internal sealed class PeerContacts(
 
         /// <summary>The flags of its last stamp; null if it has sent none.</summary>
         public StampFlags? Flags { get; set; }
+
+        /// <summary>The value in its last stamp.</summary>
+        public bool OwnsNoKeys { get; set; }
 
         /// <summary>The hashes in its first stamp since it was last silent.</summary>
         public IReadOnlyList<StampedHash>? FirstHashes { get; set; }

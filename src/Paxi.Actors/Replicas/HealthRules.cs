@@ -12,7 +12,7 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
     /// <summary>The reason for a status that has none yet; null if the replica is healthy.</summary>
     public string? FindProblem(ParsedStatus status) =>
         disk.CheckForStall() ?? FindDivergence(status.Machine) ?? FindMismatch(status.Links) ?? FindMissingVote()
-        ?? FindLostQuorum(status.Links) ?? FindStartWithoutQuorum(status.Links) ?? FindLag(status.Links);
+        ?? FindLostQuorum(status.Links) ?? FindLag(status.Links);
 
     /// <summary>A difference from a minority does not count, or one replica would make all others unhealthy.</summary>
     private static string? FindDivergence(MachineStatus machine)
@@ -60,29 +60,24 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
             return $"{ReasonMarkers.NoQuorum}: waiting for the first answer of {string.Join(", ", links.Awaited)}";
         }
 
-        // A zone that still serves its own keys must stay in the load balancer when another zone is lost.
         var missing = links.Unavailable;
-        return missing.IsEmpty
-            || new ClusterQuorums(protocol, context).CommitsSomeKeys([.. voters.Except(missing)], context.Self.Zone)
-            ? null
-            : $"{ReasonMarkers.NoQuorum}: {string.Join(", ", missing)} cannot vote or cannot be reached";
-    }
-
-    /// <summary>
-    /// A phase-2 quorum serves only the keys that already have an owner, and a restarted replica owns none. A protocol
-    /// that moves objects stores their owners in its logs instead.
-    /// </summary>
-    private string? FindStartWithoutQuorum(LinksStatus links)
-    {
-        if (links.NeverHeard.IsEmpty || protocol.Promises is not { Owners: true, MovesObjects: false })
+        if (missing.IsEmpty)
         {
             return null;
         }
 
-        HashSet<ReplicaId> heard = [.. context.Epoch.Members.Except(links.NeverHeard)];
-        return new ClusterQuorums(protocol, context).AcquiresSomeKeys(heard)
-            ? null
-            : $"{ReasonMarkers.NoQuorum}: the replica cannot own a key, because it has not reached "
-                + $"{string.Join(", ", links.NeverHeard)} since it started";
+        // A zone that still serves its own keys must stay in the load balancer when another zone is lost.
+        var quorums = new ClusterQuorums(protocol, context);
+        HashSet<ReplicaId> available = [.. voters.Except(missing)];
+        var reason = $"{ReasonMarkers.NoQuorum}: {string.Join(", ", missing)} cannot vote or cannot be reached";
+        if (!quorums.CommitsSomeKeys(available, context.Self.Zone))
+        {
+            return reason;
+        }
+
+        // A phase-2 quorum serves only keys that have an owner. It may be a peer, to which this replica forwards.
+        return available.IsSubsetOf(links.WithoutKeys) && !quorums.AcquiresSomeKeys(available)
+            ? $"{reason}, and the remaining voters own no key"
+            : null;
     }
 }

@@ -18,6 +18,9 @@ internal sealed class QuorumContact
     /// <summary>The voters whose links have failed. A replica without a vote knows of none.</summary>
     public IReadOnlyList<ReplicaId> Missing { get; set; } = [];
 
+    /// <summary>False unless a role reports otherwise. The links tell the peers, for their health checks.</summary>
+    public bool OwnsNoKeys { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public void OnEpoch(KeyQuorums quorums) => _quorums = quorums;
 
     /// <param name="reached">This replica, and the connected voters that it has caught up with.</param>

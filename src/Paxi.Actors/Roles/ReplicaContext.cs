@@ -255,6 +255,13 @@ public sealed record ReplicaContext
     public void ReportReclaiming(string? waitsFor) => Usage.ReclaimingWaitsFor = waitsFor;
 
     /// <summary>
+    /// Reports the number of keys for which this replica has won phase 1. Replicas that all report 0 are unhealthy
+    /// while they lack a phase-1 quorum.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void ReportOwnedKeys(int count) => Contact.OwnsNoKeys = count == 0;
+
+    /// <summary>
     /// The last time at which the given replica only had to catch up to become a voter. Null unless the local replica
     /// has coordinated that membership change.
     /// </summary>

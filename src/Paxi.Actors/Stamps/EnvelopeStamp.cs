@@ -77,6 +77,12 @@ internal sealed record EnvelopeStamp(
     public IReadOnlyList<KeyValuePair<string, string>> Settings { get; init; } = [];
 
     /// <summary>
+    /// Whether the sender owns no key, for health checks. Releases up to 0.8.0 neither send nor read it, so they count
+    /// as owners.
+    /// </summary>
+    public bool OwnsNoKeys { get; init; }
+
+    /// <summary>
     /// Whether the receiver only answers, and records nothing. That is the first step of a move to another address
     /// (PendingMove.cs), and the search for a silent peer (PeerAddresses.cs).
     /// </summary>
@@ -111,7 +117,10 @@ internal sealed record EnvelopeStamp(
             writer.UInt64(hash.Value);
         }
 
-        if (Addresses.Count > 0 || Tags.Count > 0 || Settings.Count > 0)
+        // An empty list is omitted only if nothing follows it.
+        var writesSettings = Settings.Count > 0 || OwnsNoKeys;
+        var writesTags = Tags.Count > 0 || writesSettings;
+        if (Addresses.Count > 0 || writesTags)
         {
             writer.VarInt(Addresses.Count);
             foreach (var address in Addresses)
@@ -120,12 +129,12 @@ internal sealed record EnvelopeStamp(
             }
         }
 
-        if (Tags.Count > 0 || Settings.Count > 0)
+        if (writesTags)
         {
             TagName.Write(Tags, writer);
         }
 
-        if (Settings.Count > 0)
+        if (writesSettings)
         {
             writer.VarInt(Settings.Count);
             foreach (var (name, value) in Settings)
@@ -133,6 +142,11 @@ internal sealed record EnvelopeStamp(
                 writer.Text(name);
                 writer.Text(value);
             }
+        }
+
+        if (OwnsNoKeys)
+        {
+            writer.Bool(OwnsNoKeys);
         }
 
         return writer.WrittenMemory;
@@ -176,6 +190,12 @@ internal sealed record EnvelopeStamp(
             settings[index] = new(reader.Text(), reader.Text());
         }
 
-        return new(cluster, flags, lineage, seen, hashes) { Addresses = addresses, Tags = tags, Settings = settings };
+        return new(cluster, flags, lineage, seen, hashes)
+        {
+            Addresses = addresses,
+            Tags = tags,
+            Settings = settings,
+            OwnsNoKeys = !reader.End && reader.Bool(),
+        };
     }
 }

@@ -50,7 +50,7 @@ internal static class StatusParser
         Active: links.Ids(StatusKeys.Active),
         Unavailable: links.Ids(StatusKeys.Unavailable),
         Awaited: links.Ids(StatusKeys.Awaited),
-        NeverHeard: links.Ids(StatusKeys.NeverHeard),
+        WithoutKeys: links.Ids(StatusKeys.WithoutKeys),
         Ahead: links.Ids(StatusKeys.Behind),
         Mismatched: links.Ids(StatusKeys.Mismatched),
         Difference: links.Text(StatusKeys.Difference),

@@ -9,7 +9,7 @@ namespace Paxi.Core.Status;
 /// <param name="Active">The voters that have sent a message recently.</param>
 /// <param name="Unavailable">The voters that are not connected or cannot vote.</param>
 /// <param name="Awaited">The voters whose first answer may still be on its way.</param>
-/// <param name="NeverHeard">The voters that have sent nothing since the replica started.</param>
+/// <param name="WithoutKeys">The voters that have reported that they own no key, which may include the replica.</param>
 /// <param name="Ahead">The voters that the replica must catch up with.</param>
 /// <param name="Mismatched">The voters that have different settings.</param>
 /// <param name="Difference">Describes the settings in which one of those voters differs, if that is known.</param>
@@ -17,7 +17,7 @@ namespace Paxi.Core.Status;
 /// <param name="HasDiverged">Whether the replica's history may differ from that of other voters.</param>
 internal sealed record LinksStatus(
     bool HasAnswered, ImmutableArray<ReplicaId>? Hears, ImmutableArray<ReplicaId> Active,
-    ImmutableArray<ReplicaId> Unavailable, ImmutableArray<ReplicaId> Awaited, ImmutableArray<ReplicaId> NeverHeard,
+    ImmutableArray<ReplicaId> Unavailable, ImmutableArray<ReplicaId> Awaited, ImmutableArray<ReplicaId> WithoutKeys,
     ImmutableArray<ReplicaId> Ahead, ImmutableArray<ReplicaId> Mismatched, string? Difference,
     ImmutableArray<(ReplicaId Id, string? Address)> Duplicates, bool HasDiverged);
 

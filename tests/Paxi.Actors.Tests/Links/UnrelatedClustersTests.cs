@@ -26,6 +26,16 @@ public sealed class UnrelatedClustersTests() : Akka.TestKit.Xunit2.TestKit(Refer
         Assert.Null(EnvelopeStamp.TryRead(bytes[..^1]));
     });
 
+    [Fact]
+    public void Ownership_follows_the_fields_that_earlier_releases_read() => Gen.ULong.Array.ForAll(100, addresses =>
+    {
+        var bytes = (s_stamp with { Addresses = addresses, OwnsNoKeys = true }).ToBytes();
+        var (whole, earlier) = (EnvelopeStamp.TryRead(bytes)!, EnvelopeStamp.TryRead(bytes[..^1])!);
+        Assert.Equal((true, false), (whole.OwnsNoKeys, earlier.OwnsNoKeys));
+        Assert.Equal(addresses, earlier.Addresses);
+        Assert.Equal((0, 0), (earlier.Tags.Count, earlier.Settings.Count));
+    });
+
     [Theory]
     [InlineData("2.1@x 2.2@y 2.3@z 2.4@a 2.5@b")]
     [InlineData("1.3@x 1.1@y 1.2@z 1.4@a 1.5@b")]

@@ -61,6 +61,7 @@ internal sealed class RouterActor : RoleActor
         var hasFixedOwners = map is not null;
         var retained = RetainedTables.Take<RetainedOwners>(context);
         _owners = new OwnerPool(_shared, Context, hasFixedOwners) { Table = retained?.Table ?? new() };
+        context.ReportOwnedKeys(_owners.Table.Owned);
         _quorumFilter = new QuorumFilter(_shared, _owners);
         _announcer = new Announcer(_shared);
         _leases = new OwnerLeases(_shared, _owners);
@@ -368,6 +369,7 @@ internal sealed class RouterActor : RoleActor
         _moves.EndIdlePeriods();
         _returns.OnTick();
         _shared.Counts.ShowOwned(_owners.Table.Owned);
+        _context.ReportOwnedKeys(_owners.Table.Owned);
     }
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Owners,
