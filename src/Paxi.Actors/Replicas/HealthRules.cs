@@ -75,7 +75,7 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
             return reason;
         }
 
-        // A phase-2 quorum serves only keys that have an owner. It may be a peer, to which this replica forwards.
+        // A phase-2 quorum commits only for keys that have an owner, which may be a peer that this replica forwards to.
         return available.IsSubsetOf(links.WithoutKeys) && !quorums.AcquiresSomeKeys(available)
             ? $"{reason}, and the remaining voters own no key"
             : null;
