@@ -14,7 +14,7 @@ public sealed class EmbeddedOutageTests
         await shop.StartAsync();
         var logged = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var listener = shop.Systems[0].ActorOf(actor => actor.Receive<Warning>(
-            static warning => $"{warning.Message}".Contains("no quorum for some", StringComparison.Ordinal),
+            static warning => $"{warning.Message}".Contains("2.1 cannot vote", StringComparison.Ordinal),
             (warning, _) => logged.TrySetResult($"{warning.Message}")));
         shop.Systems[0].EventStream.SetLogLevel(LogLevel.WarningLevel);
         shop.Systems[0].EventStream.Subscribe(listener, typeof(Warning));
@@ -22,7 +22,7 @@ public sealed class EmbeddedOutageTests
         await shop.Systems[1].Terminate();
 
         Assert.Matches(
-            "^Replica 1.1 outage .* because 2.1 cannot vote$",
+            "^Replica 1.1 outage .* no quorum: 2.1 cannot vote .* own no key$",
             await logged.Task.WaitAsync(TimeSpan.FromMinutes(2)));
     }
 }
