@@ -1,6 +1,6 @@
 // Three replicas change from one build of paxi to another, one after the other and on their data, while clients write
 // all the time. Exit 0: every acknowledged write is there, and all replicas hold the same.
-// Arguments: OLD_DLL NEW_DLL ALGORITHM SECONDS [rollback].
+// Arguments: OLD_DLL NEW_DLL ALGORITHM SECONDS.
 //
 // Each key has one writer, which writes 1, 2, 3, … and goes on only when it knows how a write ended. After one whose
 // outcome is unknown, which may take effect at any later time, it takes a fresh key. So what a key must hold is known
@@ -9,10 +9,9 @@
 using System.Runtime.InteropServices;
 using Paxi.Upgrade;
 
-if (args is not [var before, var after, var algorithm, var time, .. [] or ["rollback"]]
-    || !int.TryParse(time, out var seconds) || seconds < 4)
+if (args is not [var before, var after, var algorithm, var time] || !int.TryParse(time, out var seconds) || seconds < 4)
 {
-    Console.Error.WriteLine("upgrade: write OLD_DLL NEW_DLL ALGORITHM SECONDS [rollback] with at least 4 seconds");
+    Console.Error.WriteLine("upgrade: write OLD_DLL NEW_DLL ALGORITHM SECONDS with at least 4 seconds");
     return 2;
 }
 
@@ -22,7 +21,7 @@ using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => 
 using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => replicas.KillAll());
 try
 {
-    var rollout = new Rollout(replicas, before, after, TimeSpan.FromSeconds(seconds), args is [.., "rollback"]);
+    var rollout = new Rollout(replicas, before, after, TimeSpan.FromSeconds(seconds));
     return await rollout.RunAsync() ? 0 : 1;
 }
 catch (Exception failure) when (failure is UpgradeException or TimeoutException)

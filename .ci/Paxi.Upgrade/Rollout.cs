@@ -3,8 +3,7 @@ using System.Diagnostics;
 namespace Paxi.Upgrade;
 
 /// <summary>The order of events, and what must hold at the end.</summary>
-/// <param name="rollsBack">Whether a replica returns to the old program before the upgrade is finished.</param>
-internal sealed class Rollout(Replicas replicas, string before, string after, TimeSpan time, bool rollsBack)
+internal sealed class Rollout(Replicas replicas, string before, string after, TimeSpan time)
 {
     private const int RestWriters = 8;
     private const int ShellWriters = 2;
@@ -61,15 +60,12 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
             await ReplaceAsync(index, after, "upgraded");
         }
 
-        if (rollsBack)
-        {
-            // While 1.2 restarts, every write needs the vote of the replica that was rolled back.
-            await ReplaceAsync(0, before, "rolled back");
-            await finish.TryInMixedClusterAsync(outdated: 0);
-            await ReplaceAsync(1, after, "restarted", whileStopped: () => Replicas.UntilAsync(
-                "the old program votes", async () => await replicas.ReadAsync(0, $"{Writer.PrefixOf(0)}0") > 0));
-            await ReplaceAsync(0, after, "upgraded again");
-        }
+        // While 1.2 restarts, every write needs the vote of the replica that was rolled back.
+        await ReplaceAsync(0, before, "rolled back");
+        await finish.TryInMixedClusterAsync(outdated: 0);
+        await ReplaceAsync(1, after, "restarted", whileStopped: () => Replicas.UntilAsync(
+            "the old program votes", async () => await replicas.ReadAsync(0, $"{Writer.PrefixOf(0)}0") > 0));
+        await ReplaceAsync(0, after, "upgraded again");
 
         _progress.Event = "while the upgrade was finished";
         await finish.FinishAsync();
