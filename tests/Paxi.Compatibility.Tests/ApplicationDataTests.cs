@@ -112,20 +112,20 @@ public sealed class ApplicationDataTests : IDisposable
         string subject, string algorithm, Func<PaxiClient, Task> write, Func<PaxiClient, Task> read)
     {
         var name = $"applications/{subject}-{algorithm}.tar.gz";
-        if (Released.Recording is { } recording)
+        if (Released.IsRecording)
         {
             var data = Path.Combine(_folder, "recorded");
             await WithReplicasAsync(1, algorithm, data, write);
-            Directory.CreateDirectory(Released.PathOf(recording, "applications"));
+            Directory.CreateDirectory(Released.PathOf(Released.Previous, "applications"));
             await using var sample =
-                new GZipStream(File.Create(Released.PathOf(recording, name)), CompressionLevel.SmallestSize);
+                new GZipStream(File.Create(Released.PathOf(Released.Previous, name)), CompressionLevel.SmallestSize);
             await TarFile.CreateFromDirectoryAsync(data, sample, includeBaseDirectory: false);
         }
 
-        foreach (var number in Released.NumbersSince(name))
+        foreach (var release in Released.With(name))
         {
-            var data = Directory.CreateDirectory(Path.Combine(_folder, number)).FullName;
-            await ExtractAsync(Released.PathOf(number, name), data);
+            var data = Directory.CreateDirectory(Path.Combine(_folder, release)).FullName;
+            await ExtractAsync(Released.PathOf(release, name), data);
             await WithReplicasAsync(1, algorithm, data, read);
         }
     }

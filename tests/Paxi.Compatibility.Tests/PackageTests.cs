@@ -15,21 +15,16 @@ public sealed class PackageTests
     public void A_build_has_a_higher_version_than_every_release()
     {
         var next = XDocument.Parse(Read("src/Directory.Build.props")).Descendants("MinVerMinimumMajorMinor").Single();
-        Assert.All(Released.Numbers, number => Assert.True(Version.Parse($"{next.Value}.0") > Version.Parse(number),
+        var numbers = Released.Names.Where(static name => Version.TryParse(name, out _));
+        Assert.All(numbers, number => Assert.True(Version.Parse($"{next.Value}.0") > Version.Parse(number),
             $"{number} is released. Raise MinVerMinimumMajorMinor in src/Directory.Build.props."));
     }
 
-    [Fact]
-    public void CI_builds_every_release_from_the_commit_in_the_documentation()
-    {
-        var rows = Read("docs/operations/upgrading.md").Split('\n')
-            .Select(static line => line.Split('|', StringSplitOptions.TrimEntries)).ToList();
-        Assert.All(Released.Numbers, number =>
-        {
-            var commit = Assert.Single(rows, cells => cells.Length > 2 && cells[1] == number)[2];
-            Assert.Contains($"[{number}]={commit}", Read(".ci/released.sh"), StringComparison.Ordinal);
-        });
-    }
+    [Theory]
+    [InlineData(".ci/released.sh")]
+    [InlineData("CHANGELOG.md")]
+    public void CI_and_the_changelog_name_the_previous_release(string file) =>
+        Assert.Contains(Released.Previous, Read(file), StringComparison.Ordinal);
 
     private static string Read(string path) => File.ReadAllText(Path.Combine(Released.Repository, path));
 

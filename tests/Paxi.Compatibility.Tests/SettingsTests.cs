@@ -7,7 +7,7 @@ using Xunit;
 namespace Paxi.Compatibility.Tests;
 
 /// <summary>
-/// A configuration file that was written for a released version is read, and what it does not say means the same.
+/// A configuration file that was written for the previous release is read, and its defaults mean the same.
 /// </summary>
 [Trait("Category", "quick")]
 public sealed class SettingsTests
@@ -60,7 +60,7 @@ public sealed class SettingsTests
                 .Where(static protocol => !protocol.Own.IsEmpty)
                 .SelectMany(static protocol => Flatten($"paxi.protocol.{protocol.Name}", protocol.Own.Root)))
             .Order(StringComparer.Ordinal).ToList();
-        Released.AssertKept("settings.txt", () => present, old => old.Select(Forwarded).Except(present).Select(line =>
+        Released.AssertKept("settings.txt", () => present, old => old.Except(present).Select(line =>
         {
             var key = line[..(line.IndexOf('=', StringComparison.Ordinal) + 1)];
             return present.Find(one => one.StartsWith(key, StringComparison.Ordinal)) is { } now
@@ -86,13 +86,6 @@ public sealed class SettingsTests
             Directory.Delete(folder, recursive: true);
         }
     }
-
-    /// <summary>A default that names a type stays the same if the released name still loads that type.</summary>
-    private static string Forwarded(string line) =>
-        line.Split(" = ", 2) is [var key, var name] && name.Contains(", Paxi.", StringComparison.Ordinal)
-        && Type.GetType(name) is { } type
-            ? $"{key} = {type.FullName}, {type.Assembly.GetName().Name}"
-            : line;
 
     /// <returns>Null when a file with that line in its section <c>paxi</c> is accepted.</returns>
     private static string? Rejection(string folder, string line)
