@@ -80,7 +80,7 @@ internal sealed class OrderCheck(Replicas replicas, Progress progress)
                 Content = JsonContent.Create(transaction),
             };
 
-            // Without this header, the path is a key.
+            // Without this header, the previous release takes the path for a key.
             request.Headers.Add("Paxi-Api", "1");
             using var answer = await replicas.Http.SendAsync(request);
             return answer.IsSuccessStatusCode;

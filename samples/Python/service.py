@@ -34,7 +34,7 @@ class Replicas:
     def open(self, method, route, key, body=None, headers=(), accept=(), **query):
         """Returns the response if it is a success or its status is in `accept`."""
         url = f"{self.urls[0]}/v1/{route}/{urllib.parse.quote(key, safe='')}?{urllib.parse.urlencode(query)}"
-        request = urllib.request.Request(url, body and body.encode(), {"Paxi-Api": "1", **dict(headers)}, method=method)
+        request = urllib.request.Request(url, body and body.encode(), dict(headers), method=method)
         if "PAXI_TOKEN" in os.environ:
             request.add_header("Authorization", f"Bearer {os.environ['PAXI_TOKEN']}")
         try:
@@ -43,8 +43,6 @@ class Replicas:
             if error.status not in accept:
                 raise OSError(f"{error.status} {error.read().decode().strip()}") from error
             response = error
-        if response.headers["Paxi-Api"] != "1":
-            raise OSError("this replica does not have the HTTP API")
         return response
 
     def call(self, *arguments, **options):

@@ -23,7 +23,6 @@ public sealed class SettingsTests
         .. OneOf("epochs.changes", "off", "local", "on"),
         .. OneOf("steal.policy", "null", "immediate", "consecutive", "majority", "share", "ema"),
         .. OneOf("admin", "on", "off", "true", "false", "yes", "no"),
-        .. OneOf("reserve-v1", "on", "off"),
         .. OneOf("bootstrap", "on", "off"),
         .. OneOf("initial-voters", "auto", "seed-nodes", "[\"1.1\", \"2.1\", \"3.1\"]"),
         .. OneOf("original-is-gone", "on", "off"),

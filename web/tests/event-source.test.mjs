@@ -5,7 +5,7 @@ import { launch, open } from "./browser.mjs";
 import { configure } from "./live-cluster.mjs";
 
 test("an EventSource resumes after a shutdown and a loss of the quorum", { timeout: 300_000 }, async t => {
-    const cluster = await configure(["1.1", "1.2"], "algorithm = paxos, reserve-v1 = on");
+    const cluster = await configure(["1.1", "1.2"], "algorithm = paxos");
     t.after(() => cluster.stop());
     const start = id => cluster.start(["server", "--id", id, "--config", "cluster.hocon"]);
     const [browser, first, second] = await Promise.all([launch(), start("1.1"), start("1.2")]);

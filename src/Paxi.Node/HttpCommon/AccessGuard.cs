@@ -72,8 +72,7 @@ internal sealed class AccessGuard(AccessControl access, Refused refused)
         }
 
         context.Response.Headers.WWWAuthenticate = challenge;
-        var advice = ApiVersion.MayBeForgotten(context) ? $"; {ApiVersion.Advice}" : "";
-        return Answers.TextAsync(context, code, line + advice);
+        return Answers.TextAsync(context, code, line);
     }
 
     private static Credential CredentialOf(HttpContext context)

@@ -2,26 +2,21 @@ using Microsoft.AspNetCore.Http;
 
 namespace Paxi.Node.HttpCommon;
 
-/// <summary>
-/// The header that selects the versioned API. Every path is a key of the REST API, so a path selects the versioned API
-/// only with the setting <c>reserve-v1</c>.
-/// </summary>
+/// <summary>Recognizes the requests for the versioned API, and marks their responses.</summary>
 internal static class ApiVersion
 {
-    public const string Header = "Paxi-Api";
-    public const string Current = "1";
-    public const string PathPrefix = "v1/";
-    public const string Advice = $"for the routes below /v1/, send '{Header}: {Current}' or set paxi.reserve-v1 = on";
+    /// <summary>Clients check this response header to see that the versioned API has answered.</summary>
+    private const string Header = "Paxi-Api";
+
+    /// <summary>A base URL with a trailing slash gives <c>//v1/</c>, which must not pass for a key either.</summary>
+    /// <param name="path">The path, with or without its first slash.</param>
+    public static bool Serves(string path) => path.AsSpan().TrimStart('/').StartsWith("v1/", StringComparison.Ordinal);
 
     public static void Confirm(HttpResponse response)
     {
-        response.Headers[Header] = Current;
+        response.Headers[Header] = "1";
         response.Headers.CacheControl = "no-store";
     }
 
     public static bool IsConfirmed(HttpResponse response) => response.Headers.ContainsKey(Header);
-
-    /// <summary>Whether the path of a request for the REST API looks like a route of the versioned API.</summary>
-    public static bool MayBeForgotten(HttpContext context) => !IsConfirmed(context.Response)
-        && context.Request.Path.Value?.StartsWith($"/{PathPrefix}", StringComparison.Ordinal) == true;
 }

@@ -12,7 +12,7 @@ internal enum Route
     Key,
     Json,
 
-    /// <summary>The versioned API. Without its header, the same paths are keys.</summary>
+    /// <summary>The versioned API, which has all paths below <c>/v1/</c>.</summary>
     Api,
     Health,
     Status,
@@ -37,6 +37,7 @@ internal static class Routes
 {
     public static Route Of(RestPath path) =>
         path.Segment.Length == 0 ? Route.Json
+        : ApiVersion.Serves(path.Segment) ? Route.Api
         : StatusEndpoint.Serves(path.Segment) ? (path.Segment == "health" ? Route.Health : Route.Status)
         : MembersEndpoint.Serves(path.Segment) ? (MembersEndpoint.Changes(path) ? Route.ChangeMembers : Route.Members)
         : QuotaEndpoint.Serves(path) ? Route.ChangeQuota

@@ -94,11 +94,6 @@ internal sealed class ApiEndpoint
 
     private ApiRoute Find(HttpContext context, string segment)
     {
-        if (context.Request.Headers.TryGetValue(ApiVersion.Header, out var version) && version != ApiVersion.Current)
-        {
-            throw ApiException.Invalid($"the header {ApiVersion.Header} must be {ApiVersion.Current}");
-        }
-
         var matches = Routes.Where(route => route.Matches(segment)).ToList();
         if (matches.Find(route => route.Method == context.Request.Method) is { } found)
         {

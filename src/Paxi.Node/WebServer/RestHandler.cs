@@ -23,6 +23,9 @@ internal sealed class RestHandler(
     BrowserGuard browserGuard, KeysEndpoint lists, QuotaEndpoint quota, PlacementEndpoint placement,
     FloorsEndpoint floors, AccessGuard? accessGuard)
 {
+    /// <summary>The REST API would ignore these headers of the versioned API, and report success.</summary>
+    private static readonly string[] ApiHeaders = [HandleText.Header, WatchRoute.Header];
+
     /// <param name="client">Sends the commands of the store.</param>
     /// <param name="local">Sends a command to this replica only.</param>
     public static RestHandler Of(
@@ -62,9 +65,6 @@ internal sealed class RestHandler(
     /// <summary>Set by a node before the first request.</summary>
     public ApiEndpoint? Api { get; set; }
 
-    /// <summary>Set by a node before the first request.</summary>
-    public ApiSelection Selection { get; set; } = new(isReserved: false, [], static _ => { });
-
     public async Task HandleAsync(HttpContext context)
     {
         Answers.Protect(context);
@@ -101,20 +101,24 @@ internal sealed class RestHandler(
     private Task DispatchAsync(HttpContext context)
     {
         var target = context.Features.Get<IHttpRequestFeature>()!.RawTarget;
-        if (!RestPath.TryParse(target, out var path))
+        var isValid = RestPath.TryParse(target, out var path);
+        if (ApiVersion.Serves(isValid ? path.Segment : target))
+        {
+            ApiVersion.Confirm(context.Response);
+        }
+
+        if (!isValid)
         {
             if (accessGuard is not null)
             {
                 AccessGuard.Dismiss(context);
             }
 
-            Selection.TrySelect(context, target.TrimStart('/'));
             return Answers.TextAsync(
                 context, StatusCodes.Status400BadRequest, "the path must be / and a percent-encoded key");
         }
 
         var route = (Page is null ? null : PageEndpoint.RouteOf(context.Request, path)) ?? Routes.Of(path);
-        route = route == Route.Key && Selection.TrySelect(context, path.Segment) ? Route.Api : route;
         return accessGuard is null
             ? ServeAsync(context, path, route, store, caller: null)
             : GuardAsync(context, path, route, accessGuard);
@@ -149,8 +153,10 @@ internal sealed class RestHandler(
             : null;
         return refusal is not null ? Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal) : route switch
         {
-            Route.Key or Route.Json when Selection.CheckKeyRequest(context.Request, path) is { } mistake =>
-                Answers.TextAsync(context, StatusCodes.Status400BadRequest, mistake),
+            Route.Key or Route.Json when Array.Find(ApiHeaders, context.Request.Headers.ContainsKey) is { } header =>
+                Answers.TextAsync(context, StatusCodes.Status400BadRequest,
+                    $"the header {header} has no effect on a key of the REST API, so nothing was done; "
+                    + "use a route below /v1/"),
             Route.Key => keys.HandleAsync(context, path),
             Route.Api => Api!.HandleAsync(context, path, caller, accessGuard),
             Route.Json => keys.PostJsonAsync(context),

@@ -82,6 +82,11 @@ internal static class SettingsCheck
         foreach (var (key, value) in written.Items)
         {
             var path = prefix + key;
+            if (RemovedSettings.Refusal(path) is { } refusal)
+            {
+                return new SettingFault(key, refusal);
+            }
+
             if (!reference.Items.TryGetValue(key, out var standard))
             {
                 return Unknown($"paxi.{prefix}", key, reference.Items.Keys, FindNested(reference, key));

@@ -22,7 +22,6 @@ public static class SharedSettings
         "algorithm", "admin", "read", "protocol", "quorum", "grid", "steal", "partition", "groups", "group-size",
         "owners", "epochs", "thrifty", "ephemeral-leader", "batch", "heartbeat-interval", "election-timeout",
         "retransmit-interval", "lease", "leader", "snapshot", "sessions", "store", "client", "etcd-max-txn-ops",
-        "reserve-v1",
     ];
 
     private static readonly Dictionary<string, string> Defaults = Leaves("", Reference.Section().Root).ToDictionary();

@@ -7,6 +7,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
+using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Security;
 
 namespace Paxi.Remoting.Discovery;
@@ -157,7 +158,7 @@ internal sealed partial record ClusterInfo(
 
             json.WriteEndArray();
             json.WriteStartObject("settings");
-            foreach (var (key, value) in Settings)
+            foreach (var (key, value) in Settings.SetItems(RemovedSettings.ForPeers))
             {
                 json.WriteString(key, value);
             }
@@ -194,8 +195,10 @@ internal sealed partial record ClusterInfo(
                 number == 0 ? null
                     : new Epoch(number, Ids(root.GetProperty("voters")), Ids(root.GetProperty("before"))),
                 [.. root.GetProperty("replicas").EnumerateArray().Select(Replica)],
-                root.GetProperty("settings").EnumerateObject().ToImmutableSortedDictionary(
-                    static pair => pair.Name, static pair => Text(pair.Value), StringComparer.Ordinal))
+                root.GetProperty("settings").EnumerateObject()
+                    .Where(static pair => !RemovedSettings.Contains(pair.Name))
+                    .ToImmutableSortedDictionary(
+                        static pair => pair.Name, static pair => Text(pair.Value), StringComparer.Ordinal))
             {
                 Sources = root.TryGetProperty("sources", out var sources)
                     ? new(Keys(sources, "own"), Keys(sources, "deleted"), Keys(sources, "untraced"))
@@ -242,7 +245,9 @@ internal sealed partial record ClusterInfo(
     }
 
     private static ImmutableArray<string> Keys(JsonElement sources, string name) =>
-        [.. sources.GetProperty(name).EnumerateArray().Select(Text)];
+    [
+        .. sources.GetProperty(name).EnumerateArray().Select(Text).Where(static key => !RemovedSettings.Contains(key)),
+    ];
 
     /// <summary>These addresses come from callers, so an unusable one must not invalidate the description.</summary>
     private static ImmutableArray<Address> Nodes(JsonElement nodes) =>

@@ -228,11 +228,6 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
             request.Content = null;
         }
 
-        if (address.AbsolutePath.StartsWith("/v1/", StringComparison.Ordinal))
-        {
-            request.Headers.Add("Paxi-Api", "1");
-        }
-
         request.Headers.Authorization = user.Length == 0 ? null : new("Bearer", user);
         return await store.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
     }

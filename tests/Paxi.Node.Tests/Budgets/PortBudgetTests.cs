@@ -213,7 +213,7 @@ public sealed class PortBudgetTests : IAsyncLifetime
         Api.Cluster.UntilAsync(what, () => Task.FromResult(holds()));
 
     private Task<string> AskAsync(string request, string headers = "") =>
-        ExchangeAsync($"{request} HTTP/1.1\r\nHost: a\r\nPaxi-Api: 1\r\n{headers}\r\n");
+        ExchangeAsync($"{request} HTTP/1.1\r\nHost: a\r\n{headers}\r\n");
 
     /// <summary>Returns the start of the response, or "" if the replica closes the connection first.</summary>
     private async Task<string> ExchangeAsync(string text)

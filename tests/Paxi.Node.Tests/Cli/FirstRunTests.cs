@@ -50,8 +50,6 @@ public sealed class FirstRunTests : CommandLineSpec
         var deployment = Deployment.Of(PaxiSettings.Load(path, SettingsOverrides.None));
         Assert.Equal(("paxos", 3), (deployment.Protocol.Name, deployment.Settings.Replicas.Length));
         Assert.False(deployment.Settings.Admin);
-        Assert.False(deployment.Settings.Section.GetBoolean("reserve-v1"));
-        Assert.Contains($"set reserve-v1 = on in {path}", ran.Out, StringComparison.Ordinal);
 
         Write("new.hocon", "edited");
         Assert.Contains("already exists", await ErrorOfAsync("init", "--config", path), StringComparison.Ordinal);

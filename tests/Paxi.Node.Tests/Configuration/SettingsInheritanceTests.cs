@@ -110,7 +110,7 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
 
     /// <summary>Release 0.8.0 has let a node with a complete file inherit every setting.</summary>
     [Theory]
-    [InlineData("reserve-v1 = on", true)]
+    [InlineData("etcd-max-txn-ops = 256", true)]
     [InlineData("epochs.remove-unreachable = on", true)]
     [InlineData("read = quorum", true)]
     [InlineData("read = any", false)]

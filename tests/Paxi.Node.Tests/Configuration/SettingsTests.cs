@@ -356,16 +356,4 @@ public sealed class SettingsTests : ConfigurationFiles
 
         Assert.All(files, file => Assert.NotEmpty(PaxiSettings.Load(file, SettingsOverrides.None).Replicas));
     }
-
-    /// <summary>Users of the released samples may have keys that begin with <c>v1/</c>.</summary>
-    [Theory]
-    [InlineData("hocon/tour.hocon", true)]
-    [InlineData("hocon/regions.hocon", false)]
-    [InlineData("cluster.hocon", false)]
-    public void Only_the_tour_reserves_v1(string file, bool isReserved)
-    {
-        var settings = PaxiSettings.Load(Path.Combine(ReadmeTests.Root(), file), SettingsOverrides.None);
-
-        Assert.Equal(isReserved, settings.Section.GetBoolean("reserve-v1"));
-    }
 }

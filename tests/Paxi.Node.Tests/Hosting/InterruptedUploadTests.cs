@@ -28,7 +28,7 @@ public sealed class InterruptedUploadTests(RestFixture rest) : IClassFixture<Res
     {
         var etcd = FreePorts.Take(1)[0];
         await using var cluster = new TestCluster(
-            1, $"journal = memory, reserve-v1 = on, etcd-address.\"1.1\" = \"http://127.0.0.1:{etcd}\"");
+            1, $"journal = memory, etcd-address.\"1.1\" = \"http://127.0.0.1:{etcd}\"");
         await cluster.StartAsync(1);
         await cluster.PutAsync(1, "k", "kept");
         var port = line.Contains("/v3/", StringComparison.Ordinal) ? etcd : cluster.Settings.Replicas[0].Rest!.Port;
@@ -54,7 +54,7 @@ public sealed class InterruptedUploadTests(RestFixture rest) : IClassFixture<Res
     {
         var etcd = FreePorts.Take(1)[0];
         await using var cluster = new TestCluster(
-            1, $"journal = memory, reserve-v1 = on, etcd-address.\"1.1\" = \"http://127.0.0.1:{etcd}\"");
+            1, $"journal = memory, etcd-address.\"1.1\" = \"http://127.0.0.1:{etcd}\"");
         await cluster.StartAsync(1);
         await cluster.PutAsync(1, "k", "kept");
         var http = cluster.Settings.Replicas[0].Rest!.Port;

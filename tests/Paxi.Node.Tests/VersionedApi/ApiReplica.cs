@@ -66,7 +66,7 @@ internal sealed class ApiReplica(string settings, ConnectionBudget? budget = nul
         {
             Content = words is [_, _, var body] ? new StringContent(body) : null,
         };
-        foreach (var header in headers.Append("Paxi-Api: 1").Select(static header => header.Split(": ")))
+        foreach (var header in headers.Select(static header => header.Split(": ")))
         {
             Assert.True(message.Headers.TryAddWithoutValidation(header[0], header[1])
                 || message.Content!.Headers.TryAddWithoutValidation(header[0], header[1]));

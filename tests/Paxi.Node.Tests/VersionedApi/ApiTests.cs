@@ -231,31 +231,31 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
     }
 
     [Fact]
-    public async Task Without_the_header_the_routes_are_keys()
+    public async Task A_stored_key_that_looks_like_a_route_is_reached_below_kv()
     {
         var api = await replicas.OfAsync("paxos");
+        using var http = new HttpClient { BaseAddress = api.Cluster.Settings.Replicas[0].Rest };
         foreach (var key in new[] { "v1/kv/plain", "v1/txn", "v1/watch/plain", "v1/lock/plain" })
         {
-            await api.Cluster.PutAsync(1, key, "value");
-            Assert.Equal("value", await api.Cluster.GetAsync(1, key));
+            using var command = new StringContent($$"""{"Key": "{{key}}", "Value": "dmFsdWU="}""");
+            using var response = await http.PostAsync("/", command);
             Assert.Equal("value", (await api.SendAsync($"GET kv/{key}")).Body);
         }
 
         await api.ExpectAsync(404, "GET kv/plain");
-        Assert.Single(api.Cluster.Console.Lines, static line => line.Contains("/v1/lock/{name} had no header"));
     }
 
     [Theory]
     [InlineData("Paxi-Lock")]
     [InlineData("Last-Event-ID")]
-    public async Task Without_the_header_a_request_with_another_header_of_the_api_is_refused(string header)
+    public async Task A_request_for_a_plain_key_with_a_header_of_the_api_is_refused(string header)
     {
         var api = await replicas.OfAsync("paxos");
         using var http = new HttpClient { BaseAddress = api.Cluster.Settings.Replicas[0].Rest };
         http.DefaultRequestHeaders.Add(header, "1");
-        using var response = await http.PutAsync("v1/kv/forgotten", content: null);
+        using var response = await http.PutAsync("kv/forgotten", content: null);
         Assert.Equal(400, (int)response.StatusCode);
-        await api.ExpectAsync(404, "GET kv/v1/kv/forgotten");
+        await api.ExpectAsync(404, "GET kv/kv/forgotten");
     }
 
     [Theory]
@@ -344,7 +344,6 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
     [InlineData(400, "GET keys/bad")]
     [InlineData(400, "GET kv/")]
     [InlineData(405, "POST kv/bad v")]
-    [InlineData(400, "PUT kv/bad v", "Paxi-Api: 2")]
     [InlineData(400, "PUT kv/bad?tll=5 v")]
     [InlineData(400, "PUT kv/bad?ttl v")]
     [InlineData(400, "PUT kv/bad?ttl=0 v")]

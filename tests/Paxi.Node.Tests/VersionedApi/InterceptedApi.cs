@@ -22,7 +22,7 @@ internal sealed class InterceptedApi(Func<Command, CancellationToken, Task<Reply
     public async Task<string> SendAsync(
         string method, string path, Caller? caller = null, CancellationToken aborted = default)
     {
-        var context = new DefaultHttpContext { Request = { Method = method, Headers = { ["Paxi-Api"] = "1" } } };
+        var context = new DefaultHttpContext { Request = { Method = method } };
         var api = new ApiEndpoint(Store, hasTotalOrder, ReadMode.Log, static () => 1, new(new(1, 1)), default);
         context.RequestAborted = aborted;
         Assert.True(RestPath.TryParse($"/v1/{path}", out var parsed));

@@ -11,7 +11,7 @@ public sealed class NginxTests
     [ProgramFact("nginx", "curl")]
     public async Task Keys_locks_and_watches_work_through_the_shipped_configuration()
     {
-        await using var api = await new ApiReplica("reserve-v1 = on").StartAsync();
+        await using var api = await new ApiReplica("algorithm = paxos").StartAsync();
         await using var nginx = await StartAsync(api);
         var http = nginx.Http;
         using var watch = new ApiWatch(await http.GetStreamAsync("watch/https:?prefix=true"));
@@ -39,7 +39,7 @@ public sealed class NginxTests
     [ProgramFact("nginx")]
     public async Task Connections_that_every_replica_closes_do_not_block_other_callers()
     {
-        await using var api = await new ApiReplica("reserve-v1 = on").StartAsync();
+        await using var api = await new ApiReplica("algorithm = paxos").StartAsync();
         await using var nginx = await StartAsync(api);
         var http = nginx.Http;
         using var exhausted = api.Cluster[1].Memory.Headers.TryReserve(int.MaxValue);

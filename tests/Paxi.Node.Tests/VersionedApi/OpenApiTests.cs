@@ -15,7 +15,7 @@ public sealed class OpenApiTests
         [
             .. route.Template.TrimEnd('}').Split('{').Skip(1).Select(static name => $"path:{name}"),
             .. route.Query.Select(static name => $"query:{name}"),
-            .. route.Headers.Append("Paxi-Api").Select(static name => $"header:{name}"),
+            .. route.Headers.Select(static name => $"header:{name}"),
         ]));
         var documented = OpenApi.Operations.Select(static one => Describe(one.Method, one.Template,
             one.Operation["parameters"]!.AsArray().Select(OpenApi.Resolve)

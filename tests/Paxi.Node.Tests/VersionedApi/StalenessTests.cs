@@ -24,7 +24,7 @@ public sealed class StalenessTests : IDisposable
     public async Task A_zone_without_the_others_marks_only_the_keys_that_they_can_write()
     {
         const string rules = "placement = [{ prefix = own/, zones = [1], fz = 0 }]";
-        await using var cluster = new TestCluster(3, $"algorithm = wpaxos, reserve-v1 = on, {rules}", zoneSize: 2);
+        await using var cluster = new TestCluster(3, $"algorithm = wpaxos, {rules}", zoneSize: 2);
         await using var client = await StartAsync(cluster, 1, 2, 3);
         await using var own = Watch(client, "own/");
         await using var shared = Watch(client, "shared/");
@@ -53,7 +53,7 @@ public sealed class StalenessTests : IDisposable
     [Fact]
     public async Task With_a_total_order_a_lost_quorum_marks_watches_and_local_reads()
     {
-        await using var cluster = new TestCluster(2, "reserve-v1 = on");
+        await using var cluster = new TestCluster(2, "algorithm = paxos");
         await using var client = await StartAsync(cluster, 1, 2);
         await using var watch = Watch(client, "k");
         await UntilAsync(watch, isStale: false);
@@ -67,7 +67,7 @@ public sealed class StalenessTests : IDisposable
     [Fact]
     public async Task Lists_that_wait_for_a_quorum_leave_memory_for_local_reads()
     {
-        await using var cluster = new TestCluster(3, "algorithm = paxos, reserve-v1 = on");
+        await using var cluster = new TestCluster(3, "algorithm = paxos");
         await using var client = await StartAsync(cluster, 1, 2);
         await UntilMarkedAsync(cluster, "kv/started", isMarked: false);
         await cluster.AbortAsync(2);

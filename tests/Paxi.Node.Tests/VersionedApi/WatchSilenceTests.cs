@@ -24,7 +24,7 @@ public sealed class WatchSilenceTests
         var retried = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var store = new StoreClient((command, _) => Task.FromResult(Answer(command)), clock);
         store.Watches.IsPerKey = !hasTotalOrder;
-        var context = new DefaultHttpContext { Request = { Method = "GET", Headers = { ["Paxi-Api"] = "1" } } };
+        var context = new DefaultHttpContext { Request = { Method = "GET" } };
         var api = new ApiEndpoint(store, hasTotalOrder, ReadMode.Log, static () => 1, new(new(1, 1)), default);
         try
         {

@@ -25,7 +25,7 @@ public sealed class NginxFailoverTests : IAsyncLifetime
     private int _failed;
     private string? _handle;
 
-    private ProcessCluster Cluster { get; } = new(3, "reserve-v1 = on, journal = memory, client.timeout = 10s");
+    private ProcessCluster Cluster { get; } = new(3, "journal = memory, client.timeout = 10s");
 
     private PeerLinks Links => field ??= new(Cluster);
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Common;
-using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Cli.Cluster;
 
@@ -98,9 +97,6 @@ internal static class InitSubcommand
         output.WriteLine("then, in another terminal:");
         output.WriteLine($"  paxi put greeting hello{option}");
         output.WriteLine($"  paxi get greeting{option}");
-        output.WriteLine();
-        output.WriteLine($"the HTTP API below /v1/ needs the header '{ApiVersion.Header}: {ApiVersion.Current}'");
-        output.WriteLine($"to use it without the header, set reserve-v1 = on in {path} before you start the cluster");
     }
 
     private static string Text(string data) => $$"""
@@ -143,10 +139,6 @@ internal static class InitSubcommand
             "1.2" = "http://127.0.0.1:8081"
             "1.3" = "http://127.0.0.1:8082"
           }
-
-          # Turn this on to use the HTTP API with plain URLs, such as http://127.0.0.1:8080/v1/kv/greeting. While it is
-          # off, such a path is a key unless the request has the header Paxi-Api: 1 (docs/guides/http.md).
-          reserve-v1 = off
 
           # Uncomment this to serve etcd clients as well.
           # etcd-address {
