@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Loads;
@@ -71,13 +72,7 @@ internal sealed class RestDriver : IDriver
     /// <returns><c>IsAnswer</c> is false if no connection was made, so it is safe to try another replica.</returns>
     private async ValueTask<(bool IsAnswer, LoadResult Result)> AskAsync(Uri replica, LoadOperation operation)
     {
-        var uri = new Uri(replica, Uri.EscapeDataString(operation.Key));
-        using var request = new HttpRequestMessage(operation.IsRead ? HttpMethod.Get : HttpMethod.Put, uri);
-        if (operation.Value is { } value)
-        {
-            request.Content = new ByteArrayContent(value);
-        }
-
+        using var request = RequestFor(replica, operation);
         try
         {
             using var response = await _http.SendAsync(request).ConfigureAwait(false);
@@ -99,6 +94,22 @@ internal sealed class RestDriver : IDriver
             // HttpClient throws an unwrapped SocketException if the replica dies just after it has connected.
             return (true, LoadResult.Unknown(fault.Message));
         }
+    }
+
+    private static HttpRequestMessage RequestFor(Uri replica, LoadOperation operation)
+    {
+        // The path of such a key would be a route of the versioned API.
+        if (ApiVersion.Serves(operation.Key))
+        {
+            var command = JsonSerializer.SerializeToUtf8Bytes(new { operation.Key, operation.Value });
+            return new HttpRequestMessage(HttpMethod.Post, replica) { Content = new ByteArrayContent(command) };
+        }
+
+        var uri = new Uri(replica, Uri.EscapeDataString(operation.Key));
+        return new HttpRequestMessage(operation.IsRead ? HttpMethod.Get : HttpMethod.Put, uri)
+        {
+            Content = operation.Value is { } value ? new ByteArrayContent(value) : null,
+        };
     }
 
     /// <summary>For each replica of the zone that serves REST, the failover order that begins with it.</summary>

@@ -51,7 +51,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
         const string Sample = """
             {"paxi":1,"from":"2.1","founder":"1.1","deployment":"0000000000000007","epoch":1,"voters":["2.1"],
             "before":[],"joined":true,"replicas":[{"id":"2.1","address":"akka.tcp://paxi@b:1","http_address":null}],
-            "settings":{"algorithm":"raft","read":"leader"},
+            "settings":{"algorithm":"raft","read":"leader","reserve-v1":"on"},
             "sources":{"own":["algorithm"],"deleted":["admin"],"untraced":["read"]}}
             """;
 
