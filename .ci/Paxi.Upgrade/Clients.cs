@@ -28,13 +28,13 @@ internal sealed class RestClient(Replicas replicas, int number) : IClient
 {
     public async Task<Outcome> WriteAsync(string key, long value)
     {
-        for (var attempt = 0; attempt < Replicas.Count; attempt++)
+        for (var attempt = 0; attempt < Deployment.Count; attempt++)
         {
             try
             {
                 var text = new StringContent(value.ToString(CultureInfo.InvariantCulture));
                 using var answer =
-                    await replicas.Http.PutAsync(replicas.Rest((number + attempt) % Replicas.Count, key), text);
+                    await replicas.Http.PutAsync(replicas.Rest((number + attempt) % Deployment.Count, key), text);
                 return answer.IsSuccessStatusCode ? Outcome.Done
                     : answer.Headers.TryGetValues("Outcome", out var told) && told.Contains("failed") ? Outcome.Failed
                     : Outcome.Unknown;

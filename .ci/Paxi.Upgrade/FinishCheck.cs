@@ -10,7 +10,7 @@ internal sealed class FinishCheck(Replicas replicas, string after, Progress prog
     public async Task TryInMixedClusterAsync(int outdated)
     {
         var (status, output) = await replicas.CallAsync(after, "upgrade", "finish");
-        if (status != 1 || !output.Contains($"runs on {Replicas.Id(outdated)}.", StringComparison.Ordinal))
+        if (status != 1 || !output.Contains($"runs on {replicas.Id(outdated)}.", StringComparison.Ordinal))
         {
             progress.Problem($"in a mixed cluster, paxi upgrade finish exited with {status}: {output}");
         }
@@ -22,12 +22,12 @@ internal sealed class FinishCheck(Replicas replicas, string after, Progress prog
 
         // The command has sent no request. An application does send one, so the replicas must refuse too.
         using var http = new HttpClient();
-        var upgraded = (outdated + 1) % Replicas.Count;
+        var upgraded = (outdated + 1) % Deployment.Count;
         using var body = new StringContent("", null, "application/json");
         using var response = await http.PostAsync(replicas.Rest(upgraded, "members?upgrade=finish&wait=60"), body);
         var reason = await response.Content.ReadAsStringAsync();
         if (response.StatusCode != HttpStatusCode.Conflict
-            || !reason.Contains($"{Replicas.Id(outdated)} is not upgraded", StringComparison.Ordinal))
+            || !reason.Contains($"{replicas.Id(outdated)} is not upgraded", StringComparison.Ordinal))
         {
             progress.Problem($"in a mixed cluster, a request to finish got {response.StatusCode}: {reason}");
         }

@@ -18,20 +18,13 @@ internal sealed class OrderCheck(Replicas replicas, Progress progress)
     private readonly ConcurrentDictionary<string, ConcurrentBag<long>> _acknowledged = new();
     private int _rounds;
 
-    /// <summary>Call this while all replicas run the old program.</summary>
-    /// <returns>Null for another protocol, or for a release before 0.7.0.</returns>
-    public static async Task<OrderCheck?> BeginAsync(Replicas replicas, Progress progress) =>
-        replicas.Algorithm == "wpaxos" && await replicas.HasWriteLimitsAsync()
-            ? new OrderCheck(replicas, progress)
-            : null;
-
     /// <summary>Each round has its own keys, because later transactions could overwrite a difference.</summary>
     public async Task RunRoundAsync()
     {
         var prefix = $"shop{++_rounds}-";
-        await Task.WhenAll(Enumerable.Range(0, Replicas.Count).Select(index => OrderAsync(index, prefix)));
+        await Task.WhenAll(Enumerable.Range(0, Deployment.Count).Select(index => OrderAsync(index, prefix)));
         var count = _acknowledged.GetValueOrDefault($"{prefix}stock")?.Count ?? 0;
-        Console.WriteLine($"      {count} of {Replicas.Count * OrdersPerReplica} orders acknowledged");
+        Console.WriteLine($"      {count} of {Deployment.Count * OrdersPerReplica} orders acknowledged");
         if (count == 0)
         {
             progress.Problem($"{progress.Event} no order was acknowledged");
@@ -61,7 +54,7 @@ internal sealed class OrderCheck(Replicas replicas, Progress progress)
             string[] keys = number % 2 == 0
                 ? [$"{prefix}orders{index}", $"{prefix}stock"]
                 : [$"{prefix}orders{index}", $"{prefix}stock", $"{prefix}total"];
-            var value = (number * Replicas.Count) + index;
+            var value = (number * Deployment.Count) + index;
             if (await TryWriteAsync(index, keys, value.ToString(CultureInfo.InvariantCulture)))
             {
                 Array.ForEach(keys, key => _acknowledged.GetOrAdd(key, static _ => []).Add(value));
@@ -69,7 +62,7 @@ internal sealed class OrderCheck(Replicas replicas, Progress progress)
         }
     }
 
-    /// <summary>False may mean an unknown outcome, because competing transactions time out in release 0.7.0.</summary>
+    /// <summary>False may mean an unknown outcome.</summary>
     private async Task<bool> TryWriteAsync(int index, string[] keys, string value)
     {
         try

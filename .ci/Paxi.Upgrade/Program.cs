@@ -1,6 +1,6 @@
 // Three replicas change from one build of paxi to another, one after the other and on their data, while clients write
 // all the time. Exit 0: every acknowledged write is there, and all replicas hold the same.
-// Arguments: OLD_DLL NEW_DLL ALGORITHM SECONDS.
+// Arguments: OLD_DLL NEW_DLL ALGORITHM[:listed] SECONDS. Deployment.cs has the two layouts and the upgrade steps.
 //
 // Each key has one writer, which writes 1, 2, 3, … and goes on only when it knows how a write ended. After one whose
 // outcome is unknown, which may take effect at any later time, it takes a fresh key. So what a key must hold is known
@@ -9,13 +9,14 @@
 using System.Runtime.InteropServices;
 using Paxi.Upgrade;
 
-if (args is not [var before, var after, var algorithm, var time] || !int.TryParse(time, out var seconds) || seconds < 4)
+if (args is not [var before, var after, var name, var time] || name.Split(':') is not [var algorithm, .. [] or ["listed"]]
+    || !int.TryParse(time, out var seconds) || seconds < 4)
 {
-    Console.Error.WriteLine("upgrade: write OLD_DLL NEW_DLL ALGORITHM SECONDS with at least 4 seconds");
+    Console.Error.WriteLine("upgrade: write OLD_DLL NEW_DLL ALGORITHM[:listed] SECONDS with at least 4 seconds");
     return 2;
 }
 
-await using var replicas = new Replicas(algorithm);
+await using var replicas = new Replicas(new Deployment(algorithm, isListed: name != algorithm), before);
 // Whoever ends this program early must find no replica left.
 using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => replicas.KillAll());
 using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => replicas.KillAll());
@@ -26,6 +27,6 @@ try
 }
 catch (Exception failure) when (failure is UpgradeException or TimeoutException)
 {
-    Console.WriteLine($"FAIL  {algorithm}: {failure.Message}");
+    Console.WriteLine($"FAIL  {name}: {failure.Message}");
     return 1;
 }

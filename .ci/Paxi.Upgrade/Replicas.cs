@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
-using Paxi.TestKit;
 using Paxi.Tests;
 
 namespace Paxi.Upgrade;
@@ -12,46 +11,39 @@ namespace Paxi.Upgrade;
 /// </summary>
 internal sealed class Replicas : IAsyncDisposable
 {
-    public const int Count = 3;
-
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("paxi-upgrade-").FullName;
-    private readonly ClusterAddresses _addresses = new(FreePorts.Take(2 * Count));
-    private readonly TestProcess[] _running = new TestProcess[Count];
+    private readonly Deployment _deployment;
+    private readonly string _oldProgram;
+    private readonly TestProcess[] _running = new TestProcess[Deployment.Count];
     private readonly ConcurrentBag<TestProcess> _all = [];
 
-    public Replicas(string algorithm)
+    public Replicas(Deployment deployment, string oldProgram)
     {
-        Algorithm = algorithm;
-        // Snapshots are frequent, so that a restarted replica receives one from the other build.
-        File.WriteAllText(Configuration, _addresses.Configuration(
-            $"algorithm = {algorithm}\nsnapshot {{ every-slots = 2000, retain-slots = 200 }}"));
+        _deployment = deployment;
+        _oldProgram = oldProgram;
+        File.WriteAllText(ClientFile, deployment.ClientFile);
     }
 
-    public string Algorithm { get; }
+    public string Algorithm => _deployment.Algorithm;
 
-    public string Configuration => Path.Combine(_directory, "cluster.hocon");
+    public string Name => _deployment.Name;
+
+    public string ClientFile => Path.Combine(_directory, "client.hocon");
 
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(15) };
 
-    public static string Id(int index) => $"1.{index + 1}";
-
     public static Task UntilAsync(string what, Func<Task<bool>> holds) => new Polling(Patience).UntilAsync(holds, what);
 
-    public Uri Rest(int index, string path) => new($"{_addresses.Http(index)}/{path}");
+    public string Id(int index) => _deployment.Addresses.Id(index);
 
-    /// <summary>Starts a subcommand with the configuration of these replicas.</summary>
+    public Uri Rest(int index, string path) => new($"{_deployment.Addresses.Http(index)}/{path}");
+
+    /// <summary>Starts a subcommand as a client of these replicas.</summary>
     /// <param name="onOutput">Receives each line of standard output, and null at its end.</param>
-    public TestProcess Run(string program, string[] arguments, Action<string?>? onOutput = null)
-    {
-        var start = new ProcessStartInfo("dotnet", [program, .. arguments, "--config", Configuration]);
-        // Profile-guided compilation only slows down short processes.
-        start.Environment["DOTNET_TieredPGO"] = "0";
-        var process = new TestProcess(start, onOutput);
-        _all.Add(process);
-        return process;
-    }
+    public TestProcess Run(string program, string[] arguments, Action<string?>? onOutput = null) =>
+        Launch([program, .. arguments, "--config", ClientFile], onOutput);
 
     /// <summary>Runs a subcommand against these replicas, and returns its JSON.</summary>
     public async Task<(int Status, string Output)> CallAsync(string program, params string[] arguments)
@@ -60,21 +52,19 @@ internal sealed class Replicas : IAsyncDisposable
         return (await process.ExitStatusAsync(Timeout.InfiniteTimeSpan), string.Join('\n', process.Output));
     }
 
-    public void Start(int index, string program) =>
-        _running[index] = Run(program, ["server", "--id", Id(index), "--data", Path.Combine(_directory, "data")]);
+    /// <summary>Starts a replica with the file that suits the program.</summary>
+    public void Start(int index, string program)
+    {
+        var file = Path.Combine(_directory, $"{Id(index)}.hocon");
+        File.WriteAllText(file, program == _oldProgram ? _deployment.OldFile(index) : _deployment.NewFile(index));
+        _running[index] = Launch([program, "server", "--config", file, "--data", Path.Combine(_directory, "data")]);
+    }
 
     public Task UntilReadyAsync(int index) => UntilAsync($"{Id(index)} is ready", async () =>
     {
         await ThrowIfExitedAsync(index);
         return await GetAsync(index, "health") is not null;
     });
-
-    public async Task<string> StatusAsync(int index) =>
-        await GetAsync(index, "status") ?? throw new UpgradeException($"{Id(index)} does not answer /status");
-
-    /// <summary>Whether wpaxos has feature level 5, at which a new cluster begins since release 0.7.0.</summary>
-    public async Task<bool> HasWriteLimitsAsync() =>
-        (await StatusAsync(0)).Contains("write_limits", StringComparison.Ordinal);
 
     public async Task StopAsync(int index)
     {
@@ -102,12 +92,12 @@ internal sealed class Replicas : IAsyncDisposable
     /// <param name="report">Receives the difference.</param>
     public async Task<long[]?> FindCommonVersionsAsync(string key, Action<string> report)
     {
-        var versions = new long[Count][];
+        var versions = new long[Deployment.Count][];
         try
         {
             await UntilAsync("", async () =>
             {
-                for (var index = 0; index < Count; index++)
+                for (var index = 0; index < Deployment.Count; index++)
                 {
                     versions[index] = await VersionsAsync(index, key) ?? [-1];
                 }
@@ -152,6 +142,16 @@ internal sealed class Replicas : IAsyncDisposable
         {
             return null;
         }
+    }
+
+    private TestProcess Launch(string[] arguments, Action<string?>? onOutput = null)
+    {
+        var start = new ProcessStartInfo("dotnet", arguments);
+        // Profile-guided compilation only slows down short processes.
+        start.Environment["DOTNET_TieredPGO"] = "0";
+        var process = new TestProcess(start, onOutput);
+        _all.Add(process);
+        return process;
     }
 
     private static long Parse(byte[] value) => long.Parse(value, CultureInfo.InvariantCulture);

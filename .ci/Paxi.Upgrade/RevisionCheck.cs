@@ -19,27 +19,12 @@ internal sealed class RevisionCheck(Replicas replicas, string program, string pr
 
     /// <param name="program">The old program.</param>
     /// <param name="prefix">The keys to watch.</param>
-    /// <returns>Null when the old program or the protocol has no revisions.</returns>
-    public static async Task<RevisionCheck?> BeginAsync(
+    public static async Task<RevisionCheck> BeginAsync(
         Replicas replicas, string program, string prefix, Progress progress)
     {
         var check = new RevisionCheck(replicas, program, prefix, progress);
-        var hasRevisions = false;
-        await Replicas.UntilAsync("the old program writes a key with a TTL", async () =>
-        {
-            var (status, output) = await check.RunAsync("put", LeasedKey, "1", "--ttl", "86400");
-            hasRevisions = status == 0;
-
-            // Status 2 is a wrong command line: release 0.1.0 has no --ttl.
-            return status is 0 or 2 || output.Contains("has no total order", StringComparison.Ordinal)
-                || output.Contains("has no order of all commands", StringComparison.Ordinal);
-        });
-        Console.WriteLine(hasRevisions ? "      with revisions, a lease and a watch" : "      without revisions");
-        if (!hasRevisions)
-        {
-            return null;
-        }
-
+        await Replicas.UntilAsync("the old program writes a key with a TTL",
+            async () => (await check.RunAsync("put", LeasedKey, "1", "--ttl", "86400")).Status == 0);
         check._leased = await check.ReadLeasedAsync();
         string[] start = check.IsPerObject ? [] : ["--from", "1"];
         replicas.Run(program, ["watch", prefix, "--prefix", .. start], check.Note);

@@ -17,19 +17,19 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
     /// <returns>Whether all is well.</returns>
     public async Task<bool> RunAsync()
     {
-        for (var index = 0; index < Replicas.Count; index++)
+        for (var index = 0; index < Deployment.Count; index++)
         {
             replicas.Start(index, before);
         }
 
-        for (var index = 0; index < Replicas.Count; index++)
+        for (var index = 0; index < Deployment.Count; index++)
         {
             await replicas.UntilReadyAsync(index);
         }
 
         var revisions = await RevisionCheck.BeginAsync(replicas, before, Writer.PrefixOf(RestWriters), _progress);
         var finish = new FinishCheck(replicas, after, _progress);
-        _orders = await OrderCheck.BeginAsync(replicas, _progress);
+        _orders = replicas.Algorithm == "wpaxos" ? new OrderCheck(replicas, _progress) : null;
         using var stop = new CancellationTokenSource();
         var writers = new List<Writer>();
         for (var number = 0; number < RestWriters + ShellWriters; number++)
@@ -47,20 +47,18 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         await Task.WhenAll(running);
         _progress.NoteEnd();
         Key[] keys = [.. writers.SelectMany(static writer => writer.Keys)];
-        await (revisions?.CheckWatchAsync(keys) ?? Task.CompletedTask);
+        await revisions.CheckWatchAsync(keys);
         return await JudgeAsync(keys, revisions);
     }
 
     private async Task UpgradeAsync(FinishCheck finish)
     {
-        var placement = new PlacementCheck(replicas, before, after, _progress);
-        for (var index = 0; index < Replicas.Count; index++)
+        for (var index = 0; index < Deployment.Count; index++)
         {
-            await placement.RunAsync(upgraded: index);
             await ReplaceAsync(index, after, "upgraded");
         }
 
-        // While 1.2 restarts, every write needs the vote of the replica that was rolled back.
+        // While the second replica restarts, every write needs the vote of the replica that was rolled back.
         await ReplaceAsync(0, before, "rolled back");
         await finish.TryInMixedClusterAsync(outdated: 0);
         await ReplaceAsync(1, after, "restarted", whileStopped: () => Replicas.UntilAsync(
@@ -69,40 +67,55 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
 
         _progress.Event = "while the upgrade was finished";
         await finish.FinishAsync();
-        await placement.RunAsync(upgraded: Replicas.Count);
+        await ApplyPlacementAsync();
         await Task.Delay(time / 4);
+    }
+
+    /// <summary>The new program can change the rules of a cluster that the old one has created.</summary>
+    private async Task ApplyPlacementAsync()
+    {
+        if (replicas.Algorithm != "wpaxos")
+        {
+            return;
+        }
+
+        var file = replicas.ClientFile + ".rules";
+        await File.WriteAllTextAsync(
+            file, $$"""placement = [{ prefix = "{{Writer.PrefixOf(0)}}", zones = [1], fz = 0 }]""");
+        await Replicas.UntilAsync("paxi placement apply succeeds",
+            async () => (await replicas.CallAsync(after, "placement", "apply", file)).Status == 0);
     }
 
     private async Task ReplaceAsync(int index, string program, string step, Func<Task>? whileStopped = null)
     {
-        _progress.Event = $"while {Replicas.Id(index)} was {step}";
+        _progress.Event = $"while {replicas.Id(index)} was {step}";
         var clock = Stopwatch.StartNew();
         await replicas.StopAsync(index);
         var stopped = clock.Elapsed;
         await (whileStopped?.Invoke() ?? Task.CompletedTask);
         replicas.Start(index, program);
         await replicas.UntilReadyAsync(index);
-        Console.WriteLine($"      {Replicas.Id(index)} {step}: stopped in {stopped.TotalSeconds:0.0} s, "
+        Console.WriteLine($"      {replicas.Id(index)} {step}: stopped in {stopped.TotalSeconds:0.0} s, "
             + $"served again after {clock.Elapsed.TotalSeconds:0.0} s");
-        _progress.Event = $"after {Replicas.Id(index)} was {step}";
+        _progress.Event = $"after {replicas.Id(index)} was {step}";
         await Task.WhenAll(Task.Delay(time / 4), _orders?.RunRoundAsync() ?? Task.CompletedTask);
     }
 
-    private async Task<bool> JudgeAsync(Key[] keys, RevisionCheck? revisions)
+    private async Task<bool> JudgeAsync(Key[] keys, RevisionCheck revisions)
     {
         await CheckAsync(keys, "after the upgrade");
-        for (var index = 0; index < Replicas.Count; index++)
+        for (var index = 0; index < Deployment.Count; index++)
         {
             await replicas.KillAsync(index);
         }
 
-        for (var index = 0; index < Replicas.Count; index++)
+        for (var index = 0; index < Deployment.Count; index++)
         {
             replicas.Start(index, after);
         }
 
         await CheckAsync(keys, "after all were killed and started again");
-        await (revisions?.CheckLeaseAsync() ?? Task.CompletedTask);
+        await revisions.CheckLeaseAsync();
         if (_progress.Gap > LongestGap)
         {
             _progress.Problem($"no write was acknowledged for {_progress.Gap.TotalSeconds:0.0} s {_progress.GapEvent}");
@@ -114,7 +127,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         }
 
         var well = _progress.Problems.IsEmpty;
-        Console.WriteLine($"{(well ? "ok   " : "FAIL ")} {replicas.Algorithm}: "
+        Console.WriteLine($"{(well ? "ok   " : "FAIL ")} {replicas.Name}: "
             + $"{_progress.Acknowledged} writes acknowledged to {keys.Length} keys, "
             + $"{_progress.Failed} failed without effect, {_progress.Unknown} unknown; "
             + $"longest time without an acknowledged write {_progress.Gap.TotalSeconds:0.00} s, {_progress.GapEvent}; "
@@ -124,7 +137,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
 
     private async Task CheckAsync(Key[] keys, string when)
     {
-        for (var index = 0; index < Replicas.Count; index++)
+        for (var index = 0; index < Deployment.Count; index++)
         {
             await replicas.UntilReadyAsync(index);
         }
@@ -133,8 +146,8 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         {
             var key = keys[index];
             var read = -1L;
-            await Replicas.UntilAsync($"a read of {key.Name} from {Replicas.Id(index % Replicas.Count)}",
-                async () => (read = await replicas.ReadAsync(index % Replicas.Count, key.Name) ?? -1) >= 0);
+            await Replicas.UntilAsync($"a read of {key.Name} from {replicas.Id(index % Deployment.Count)}",
+                async () => (read = await replicas.ReadAsync(index % Deployment.Count, key.Name) ?? -1) >= 0);
             if (!key.MayHold(read))
             {
                 _progress.Problem($"{when} {key.Name} holds {read}; {key} was written");

@@ -43,7 +43,7 @@ internal sealed class Writer(int number, IClient client, Replicas replicas, Prog
             {
                 key.Acknowledged = value;
                 if (turn % WritesPerRead == 0
-                    && await replicas.ReadAsync(turn / WritesPerRead % Replicas.Count, key.Name) is { } read
+                    && await replicas.ReadAsync(turn / WritesPerRead % Deployment.Count, key.Name) is { } read
                     && read != value)
                 {
                     progress.Problem($"{progress.Event} {key.Name} was read as {read} when {value} was acknowledged");

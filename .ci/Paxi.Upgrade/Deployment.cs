@@ -1,0 +1,58 @@
+using Paxi.TestKit;
+using Paxi.Tests;
+
+namespace Paxi.Upgrade;
+
+/// <summary>The configuration files of three replicas, before and after the upgrade steps of CHANGELOG.md.</summary>
+/// <param name="isListed">
+/// True for one zone whose file lists all addresses, and relies on the defaults. False for seed nodes in three zones,
+/// as the README of the previous release sets them up.
+/// </param>
+internal sealed class Deployment(string algorithm, bool isListed)
+{
+    public const int Count = 3;
+
+    /// <summary>Snapshots are frequent, so that a restarted replica receives one from the other build.</summary>
+    private const string Snapshots = "snapshot { every-slots = 2000, retain-slots = 200 }";
+
+    /// <summary>The upgrade steps delete these settings. A rollback puts them back.</summary>
+    private static readonly string[] DeletedSettings = ["reserve-v1"];
+
+    public string Algorithm => algorithm;
+
+    public string Name => isListed ? $"{algorithm}:listed" : algorithm;
+
+    public ClusterAddresses Addresses { get; } = new(FreePorts.Take(2 * Count), zoneSize: isListed ? Count : 1);
+
+    public string ClientFile => Addresses.Configuration($"algorithm = {algorithm}\n{Grid}");
+
+    private string Grid => algorithm == "wpaxos" && !isListed ? "grid.fz = 1" : "";
+
+    /// <summary>The file with which the previous release runs.</summary>
+    public string OldFile(int index) => isListed
+        ? Addresses.Configuration($"id = \"{Addresses.Id(index)}\"\nalgorithm = {algorithm}\n{Snapshots}")
+        : SeedNodeFile(index);
+
+    public string NewFile(int index) => string.Join('\n', OldFile(index).Split('\n')
+        .Where(static line => !DeletedSettings.Contains(line.Split('=')[0].Trim())));
+
+    private string SeedNodeFile(int index)
+    {
+        var seeds = Enumerable.Range(0, Count).Select(seed => $"\"{Addresses.Remote(seed)}\"");
+        return $$"""
+            paxi {
+              id = "{{Addresses.Id(index)}}"
+              algorithm = {{algorithm}}
+              {{Grid}}
+              initial-voters = seed-nodes
+              http-address = "{{Addresses.Http(index)}}"
+              reserve-v1 = on
+              {{Snapshots}}
+            }
+            akka {
+              remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{new Uri(Addresses.Remote(index)).Port}} }
+              cluster.seed-nodes = [{{string.Join(", ", seeds)}}]
+            }
+            """;
+    }
+}
