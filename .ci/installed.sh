@@ -160,8 +160,7 @@ run_samples() { # run_samples FOLDER WEB-PORT
   start "$1/web.log" env -C "$1/Web" "${brief[@]}" dotnet bin/Debug/net10.0/Web.dll --urls "$web" \
     "--ConnectionStrings:paxi=localhost:${ports[1]},127.0.0.1:${ports[2]}"
   started+=("$group")
-  first=$(free_ports 1)
-  until is_free $((first + 1)) && is_free $((first + 2)); do first=$(free_ports 1); done
+  first=$(free_ports 3 | sed -n 1p)
   for node in 1 2 3; do
     start "$1/$node.log" env -C "$1" "${brief[@]}" dotnet Replica/bin/Debug/net10.0/Replica.dll --node $node --first-port "$first"
     started+=("$group")

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { paxiDll } from "./browser.mjs";
 
-// Below the ports that the system hands to outgoing connections.
-const [firstPort, portCount] = [26500, 500];
+// No other check uses this range (.ci/ports.sh).
+const [firstPort, portCount] = [11500, 500];
 let tried = Math.floor(Math.random() * portCount);
 
 async function freePort() {
