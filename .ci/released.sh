@@ -39,8 +39,8 @@ await_release() { # fails if the build that start_release_build began has failed
 }
 
 check_released_data() { # check_released_data PAXI_DLL
-  local samples=('*/paxos' '*/raft' '*/wpaxos*')
-  [ -z "${PAXI_EXTENDED:-}" ] || samples=('*/*')
+  local samples=('*/paxos' '*/raft' '*/wpaxos*' '*/killed/*')
+  [ -z "${PAXI_EXTENDED:-}" ] || samples=('*/*' '*/killed/*')
   step "released data opens" 15 env DOTNET_TieredPGO=0 .ci/opens "$1" "${samples[@]}"
 }
 
@@ -50,19 +50,7 @@ check_previous_client() { # check_previous_client PAXI_DLL
 
 check_upgrade() { # check_upgrade PAXI_DLL
   await_release && step "upgrade from the previous release under load" 18 \
-    .ci/upgrade "$1" "${PAXI_EXTENDED:+paxos,raft,}wpaxos" 4 "$previous_program"
-}
-
-is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
-
-free_ports() { # free_ports COUNT: below those that the kernel gives to outgoing connections
-  local port
-  declare -A taken=()
-  while [ ${#taken[@]} -lt "$1" ]; do
-    port=$((15000 + RANDOM % 17000))
-    [ -n "${taken[$port]:-}" ] && continue
-    is_free "$port" && { taken[$port]=1; echo "$port"; }
-  done
+    .ci/upgrade "$1" "${PAXI_EXTENDED:+paxos:listed,raft,wpaxos:listed,}wpaxos" 4 "$previous_program"
 }
 
 serve_previous_client() { # serve_previous_client PAXI_DLL
