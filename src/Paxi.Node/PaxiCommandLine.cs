@@ -87,6 +87,11 @@ internal static class PaxiCommandLine
         try
         {
             var subcommand = parsed.CommandResult.Command as Subcommand;
+            if (subcommand is { HasTemporaryFiles: true } && !context.InShell)
+            {
+                return await Hangup.InterruptsAsync(token => parsed.InvokeAsync(Invocation, token), cancellation);
+            }
+
             return await parsed.InvokeAsync(
                 subcommand is { KeepsInterrupts: true } || context.InShell ? Uninterrupted : Invocation, cancellation);
         }

@@ -1,4 +1,7 @@
-using Paxi.Node.Export;
+using System.Runtime.Versioning;
+using Microsoft.Win32.SafeHandles;
+using Paxi.Actors.Journal;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests;
@@ -14,13 +17,13 @@ public sealed class ReplacedFileTests
         try
         {
             File.WriteAllText(path, before);
-            using (var failed = new ReplacedFile(path))
+            using (var failed = new ReplacedFile(path, FileReaders.Owner))
             {
                 failed.Stream.Write("half"u8);
             }
 
             Assert.Equal(before, File.ReadAllText(path));
-            using (var whole = new ReplacedFile(path))
+            using (var whole = new ReplacedFile(path, FileReaders.Owner))
             {
                 whole.Stream.Write("whole"u8);
                 whole.Commit();
@@ -32,5 +35,41 @@ public sealed class ReplacedFileTests
         {
             File.Delete(path);
         }
+    }
+
+    [LinuxFact]
+    [SupportedOSPlatform("linux")]
+    public void A_value_keeps_the_permissions_of_the_previous_file_and_a_backup_is_private()
+    {
+        const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        const UnixFileMode Shared = Private | UnixFileMode.GroupRead;
+        var path = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
+        try
+        {
+            Assert.Equal(Private, ModeAfter(FileReaders.PreviousOrOwner));
+            File.SetUnixFileMode(path, Shared);
+            Assert.Equal(Shared, ModeAfter(FileReaders.PreviousOrOwner));
+            Assert.Equal(Shared, ModeAfter(FileReaders.PreviousOrDefault));
+            Assert.Equal(Private, ModeAfter(FileReaders.Owner));
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+
+        UnixFileMode ModeAfter(FileReaders readers)
+        {
+            ReplacedFile.Write(path, static file => file.Write("new"u8), readers);
+            return File.GetUnixFileMode(path);
+        }
+    }
+
+    [LinuxFact]
+    public void A_failed_sync_is_reported_and_a_device_needs_none()
+    {
+        using var closed = new SafeFileHandle(int.MaxValue, ownsHandle: false);
+
+        Assert.Throws<IOException>(() => FileSync.Flush(closed));
+        ReplacedFile.WriteText("/dev/null", "text");
     }
 }

@@ -96,7 +96,7 @@ internal sealed class RefusalRecord(string? path)
         var directory = Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         using var file = File.Create(path);
         file.Write(Encoding.UTF8.GetBytes(text));
-        file.Flush(flushToDisk: true);
+        FileSync.Flush(file);
         DirectorySync.WithParents(directory.FullName);
     }
 }

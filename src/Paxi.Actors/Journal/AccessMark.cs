@@ -33,7 +33,7 @@ internal static class AccessMark
         {
             using var file = File.OpenHandle(mark.FullName, FileMode.Open, FileAccess.Write);
             RandomAccess.Write(file, "all voters have users\n"u8, 0);
-            RandomAccess.FlushToDisk(file);
+            FileSync.Flush(file);
         }
         catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
         {

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Paxi.Actors.Journal;
 
@@ -13,6 +14,8 @@ public static class DirectorySync
 {
     private const int InputOutputError = 5;
     private const int NoSpace = 28;
+
+    private static readonly int s_quotaExceeded = OperatingSystem.IsLinux() ? 122 : 69;
 
     /// <summary>Syncs the directory and all its ancestors, any of which may be new.</summary>
     /// <exception cref="IOException">The disk failed.</exception>
@@ -34,9 +37,9 @@ public static class DirectorySync
             return;
         }
 
-        var error = Sync(descriptor) == 0 ? 0 : Marshal.GetLastPInvokeError();
-        _ = Close(descriptor);
-        if (error is InputOutputError or NoSpace)
+        using var directory = new SafeFileHandle(descriptor, ownsHandle: true);
+        var error = FileSync.Sync(directory);
+        if (error is InputOutputError or NoSpace || error == s_quotaExceeded)
         {
             throw new IOException($"{path} cannot be synced: {Marshal.GetPInvokeErrorMessage(error)}");
         }
@@ -45,12 +48,4 @@ public static class DirectorySync
     [DllImport("libc", EntryPoint = "open")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int Open(byte[] path, int flags);
-
-    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int Sync(int descriptor);
-
-    [DllImport("libc", EntryPoint = "close")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int Close(int descriptor);
 }

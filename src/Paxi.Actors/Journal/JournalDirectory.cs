@@ -252,7 +252,7 @@ internal sealed class JournalDirectory : IDisposable
         using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
         {
             file.Write(System.Text.Encoding.UTF8.GetBytes(identity.ToText()));
-            file.Flush(flushToDisk: true);
+            FileSync.Flush(file);
         }
 
         // This must precede the rename, because a start that finds the identity does not sync the parents again.

@@ -30,7 +30,7 @@ internal sealed class SyncedMark : IDisposable
         using var file = File.OpenHandle(path, FileMode.Create, FileAccess.Write);
         using var mark = new SyncedMark(file);
         mark.Write(0, 0);
-        RandomAccess.FlushToDisk(file);
+        FileSync.Flush(file);
     }
 
     /// <exception cref="JournalException">The file is missing or damaged.</exception>
@@ -65,7 +65,7 @@ internal sealed class SyncedMark : IDisposable
         Records = records;
     }
 
-    public void Sync() => RandomAccess.FlushToDisk(_file);
+    public void Sync() => FileSync.Flush(_file);
 
     public void Dispose() => _file.Dispose();
 

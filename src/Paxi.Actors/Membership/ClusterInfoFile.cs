@@ -113,7 +113,7 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
             using (var file = File.Create(Path + ".new"))
             {
                 file.Write(Encoding.UTF8.GetBytes(text));
-                file.Flush(flushToDisk: true);
+                FileSync.Flush(file);
             }
 
             File.Move(Path + ".new", Path, overwrite: true);

@@ -1,4 +1,5 @@
 using System.Text;
+using Paxi.Actors.Journal;
 using Paxi.Bench.Reports.Charts;
 using Paxi.TestKit.Linearizability;
 
@@ -96,14 +97,14 @@ internal sealed class Page
     public string Write(string file)
     {
         var path = Path.Combine(_folder, file);
-        File.WriteAllText(path, $"""
+        ReplacedFile.WriteText(path, $"""
             <!DOCTYPE html>
             <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
             <title>{PictureText.Escape(_title)}</title>
             <style>{PageStyle.Css}</style></head><body>
             {_body}</body></html>
 
-            """, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false));
+            """);
         return path;
     }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using HdrHistogram;
+using Paxi.Actors.Journal;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
 using Paxi.Node.Common;
@@ -33,15 +34,9 @@ internal sealed class RunFolder
 
     private static readonly JsonWriterOptions Json = new() { Indented = true };
 
-    /// <summary>Deletes the optional files of an earlier run, which could be mistaken for this run's.</summary>
-    private RunFolder(string path)
-    {
-        Path = path;
-        File.Delete(System.IO.Path.Combine(path, InvalidName));
-        File.Delete(System.IO.Path.Combine(path, HistoryName));
-        File.Delete(System.IO.Path.Combine(path, AnomalyName));
-        File.Delete(System.IO.Path.Combine(path, TicksName));
-    }
+    private bool _isInvalid;
+
+    private RunFolder(string path) => Path = path;
 
     /// <summary>The absolute path.</summary>
     public string Path { get; }
@@ -70,7 +65,12 @@ internal sealed class RunFolder
     /// <summary>Creates a subfolder for one run of a sweep or a comparison.</summary>
     public RunFolder Inside(string name) => new(Directory.CreateDirectory(System.IO.Path.Combine(Path, name)).FullName);
 
-    public void WriteText(string name, string text) => File.WriteAllText(System.IO.Path.Combine(Path, name), text);
+    public void WriteText(string name, string text)
+    {
+        ReplacedFile.WriteText(System.IO.Path.Combine(Path, name), text);
+        _isInvalid |= name == InvalidName;
+        DeleteUnless(_isInvalid, InvalidName);
+    }
 
     /// <summary>Saves the output of each process as <c>logs/NAME.log</c>.</summary>
     public void WriteLogs(ILookup<string, string> lines)
@@ -78,27 +78,31 @@ internal sealed class RunFolder
         var logs = Directory.CreateDirectory(System.IO.Path.Combine(Path, "logs")).FullName;
         foreach (var log in lines)
         {
-            File.WriteAllLines(System.IO.Path.Combine(logs, $"{log.Key}.log"), log);
+            ReplacedFile.WriteText(
+                System.IO.Path.Combine(logs, $"{log.Key}.log"), file => log.ToList().ForEach(file.WriteLine));
         }
     }
 
     /// <param name="history">Null when none was recorded.</param>
     public void Write(RunResult result, History? history)
     {
-        WriteRun(result);
+        ReplacedFile.Write(System.IO.Path.Combine(Path, "run.json"), file => WriteRun(file, result));
+        DeleteUnless(history is not null, HistoryName);
+        DeleteUnless(result.Ticks.Count > 0, TicksName);
+        DeleteUnless(result.Report.Anomaly is not null, AnomalyName);
         if (result.Configuration.Length > 0)
         {
             WriteText("configuration.hocon", result.Configuration);
         }
 
-        using (var distribution = new StreamWriter(System.IO.Path.Combine(Path, "latency.hgrm")))
+        ReplacedFile.WriteText(System.IO.Path.Combine(Path, "latency.hgrm"), distribution =>
         {
             result.Latencies.OutputPercentileDistribution(distribution, TicksPerHalfDistance, NanosecondsPerMillisecond);
             if (result.Report.Missed > 0)
             {
                 distribution.WriteLine($"#[Latencies{result.Report.Omitted}]");
             }
-        }
+        });
 
         WriteLog(result.Latencies, TimeSpan.FromSeconds(result.Report.Seconds));
         WriteText("seconds.csv", Seconds(result.Seconds));
@@ -177,9 +181,17 @@ internal sealed class RunFolder
         }
     }
 
-    private void WriteRun(RunResult result)
+    /// <summary>Deletes an optional file of an earlier run, which could be mistaken for this run's.</summary>
+    private void DeleteUnless(bool isOfThisRun, string name)
     {
-        using var file = File.Create(System.IO.Path.Combine(Path, "run.json"));
+        if (!isOfThisRun)
+        {
+            File.Delete(System.IO.Path.Combine(Path, name));
+        }
+    }
+
+    private static void WriteRun(Stream file, RunResult result)
+    {
         using var json = new Utf8JsonWriter(file, Json);
         json.WriteStartObject();
         json.WriteString("title", result.Title);

@@ -8,11 +8,15 @@ namespace Paxi.Bench.Runs;
 /// <summary>The keys of a running cluster that all load generators with the same options use.</summary>
 internal sealed record SharedKeys(string Prefix)
 {
+    /// <summary>Keeps a load away from the keys of applications.</summary>
+    public const string DefaultPrefix = "paxi-bench-";
+
     /// <summary>The prefix of a checked run. It is constant, because generators do not know of each other.</summary>
     public const string CheckedPrefix = "bench-check-";
 
     /// <param name="prefix">The user's prefix; null for the default.</param>
-    public static SharedKeys Of(string? prefix, LoadSpec load) => new(prefix ?? (load.Check ? CheckedPrefix : ""));
+    public static SharedKeys Of(string? prefix, LoadSpec load) =>
+        new(prefix ?? (load.Check ? CheckedPrefix : DefaultPrefix));
 
     /// <summary>Makes a load differ from those of other generators in its operations and values.</summary>
     /// <param name="replica">The replica that all clients ask first; null if they are spread.</param>
@@ -34,7 +38,7 @@ internal sealed record SharedKeys(string Prefix)
         };
     }
 
-    /// <summary>Whether another writer can have stored this value. Only generators use the default prefix.</summary>
+    /// <summary>Whether another writer can have stored this value. Only generators use the checked prefix.</summary>
     public bool MayBeForeign(string value) => Prefix != CheckedPrefix || ClientWorkload.IsGenerated(value);
 
     /// <summary>Names the keys that the load overwrites.</summary>

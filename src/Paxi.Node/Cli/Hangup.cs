@@ -49,6 +49,29 @@ internal static class Hangup
         return Status;
     }
 
+    /// <summary>Runs a subcommand that SIGHUP interrupts as Ctrl-C does.</summary>
+    public static async Task<int> InterruptsAsync(
+        Func<CancellationToken, Task<int>> run, CancellationToken cancellation)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var registration = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+        {
+            signal.Cancel = true;
+            received.TrySetResult();
+        });
+        var running = run(stop.Token);
+        if (await Task.WhenAny(running, received.Task) == running)
+        {
+            return await running;
+        }
+
+        await stop.CancelAsync();
+        await ((Task)running).WaitAsync(StopTimeout, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Status;
+    }
+
     private static bool HasTerminal()
     {
         try

@@ -34,6 +34,9 @@ internal sealed class Subcommand : Command
     /// <summary>Whether Ctrl-C is left to the subcommand or the runtime, instead of cancelling its token.</summary>
     public bool KeepsInterrupts { get; init; }
 
+    /// <summary>Whether SIGHUP cancels its token, so that it can delete its unfinished files.</summary>
+    public bool HasTemporaryFiles { get; init; }
+
     /// <summary>Sets an action that needs a cluster, and adds <c>--at</c> and the credential options.</summary>
     public void RunsOnCluster(
         CliContext context, Option<string?> config, Func<ParseResult, IClusterAccess, CancellationToken, Task<int>> action)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Paxi.Actors.Journal;
 
 namespace Paxi.Node.Common;
 
@@ -45,11 +46,13 @@ internal static class Files
 
     /// <exception cref="UsageException">It cannot be written.</exception>
     public static async Task WriteAsync(
-        string path, ReadOnlyMemory<byte> bytes, CancellationToken cancellation, string argument = "--file")
+        string path, ReadOnlyMemory<byte> bytes, FileReaders readers, string argument, CancellationToken cancellation)
     {
         try
         {
-            await File.WriteAllBytesAsync(path, bytes, cancellation);
+            using var file = await LoadAsync(() => new ReplacedFile(path, readers), cancellation);
+            await file.Stream.WriteAsync(bytes, cancellation);
+            file.Commit();
         }
         catch (Exception problem) when (IsOfThePath(problem))
         {

@@ -1,3 +1,4 @@
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Simulation;
@@ -26,7 +27,7 @@ internal static class FilmFile
         var film = FilmPage.OfRun(protocol, run, options.Reproduce(run.Seed) + which);
         try
         {
-            File.WriteAllText(options.FilmFile!, film.Html);
+            ReplacedFile.WriteText(options.FilmFile!, film.Html);
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Simulation;
 
@@ -35,8 +36,7 @@ internal static class StepFiles
         try
         {
             Directory.CreateDirectory(directory);
-            using var file = File.CreateText(Path.Combine(directory, name));
-            file.Write(steps);
+            ReplacedFile.WriteText(Path.Combine(directory, name), file => file.Write(steps));
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or ArgumentException)
         {

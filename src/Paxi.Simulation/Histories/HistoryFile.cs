@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Journal;
 using Paxi.Simulation.Histories;
 
 namespace Paxi.TestKit.Histories;
@@ -51,11 +52,8 @@ public static class HistoryFile
     }
 
     /// <summary>Writes a history to a file as JSON Lines, in its order.</summary>
-    public static void Write(string path, History history)
-    {
-        using FileStream file = new(path, FileMode.Create, FileAccess.Write, FileShare.Read, bufferSize: 1 << 16);
-        Write(file, history);
-    }
+    public static void Write(string path, History history) =>
+        ReplacedFile.Write(path, file => Write(file, history));
 
     /// <summary>Writes a history as JSON Lines, in its order.</summary>
     public static void Write(Stream stream, History history)

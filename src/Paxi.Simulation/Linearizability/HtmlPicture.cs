@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Paxi.Actors.Journal;
 using Paxi.Simulation.Linearizability;
 using Paxi.TestKit.Histories;
 
@@ -20,12 +21,8 @@ public static class HtmlPicture
 {
     /// <summary>Writes the picture of a report with a fragment.</summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
-    public static void Write(string path, CheckReport report, IReadOnlyList<FaultInterval> faults)
-    {
-        using var writer = new StreamWriter(
-            path, append: false, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false));
-        Write(writer, report, faults);
-    }
+    public static void Write(string path, CheckReport report, IReadOnlyList<FaultInterval> faults) =>
+        ReplacedFile.WriteText(path, writer => Write(writer, report, faults));
 
     /// <summary>Writes the picture of a report with a fragment.</summary>
     public static void Write(TextWriter writer, CheckReport report, IReadOnlyList<FaultInterval> faults)

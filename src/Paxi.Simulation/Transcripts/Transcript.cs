@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Simulation.Transcripts;
 
@@ -52,7 +53,7 @@ public static class Transcript
 
         if (Environment.GetEnvironmentVariable(Variable) == "write")
         {
-            File.WriteAllText(path, actual);
+            ReplacedFile.WriteText(path, actual);
             return null;
         }
 

@@ -17,7 +17,7 @@ public sealed class SharedKeysTests
     private static readonly ReplicaId East = new(3, 1);
 
     [Theory]
-    [InlineData(false, null, "0")]
+    [InlineData(false, null, "paxi-bench-0")]
     [InlineData(true, null, "bench-check-0")]
     [InlineData(true, "", "0")]
     [InlineData(false, "eu/", "eu/0")]
@@ -34,7 +34,7 @@ public sealed class SharedKeysTests
     {
         var load = new LoadSpec { Workload = new() { Distribution = "conflict", Min = 1000 } };
 
-        Assert.All(Operations(load, null, 11), static operation => Assert.Equal("1000", operation.Key));
+        Assert.All(Operations(load, null, 11), static operation => Assert.Equal("paxi-bench-1000", operation.Key));
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class SharedKeysTests
     {
         var load = new LoadSpec { Workload = new() { K = 5, Min = 20, Inserts = inserts } };
 
-        Assert.Equal(expected, SharedKeys.Of(null, load).Describe(load, zones: 1));
+        Assert.Equal(expected, SharedKeys.Of("", load).Describe(load, zones: 1));
     }
 
     private static PaxiSettings Settings(string algorithm, string more) => PaxiSettings.Parse(

@@ -105,7 +105,7 @@ public sealed class StoreVerbTests : CommandLineSpec
     [Theory]
     [InlineData(null)]
     [InlineData("before")]
-    public async Task GetOfAnAbsentKeyLeavesNoEarlierValueInTheFile(string? before)
+    public async Task GetOfAnAbsentKeyFailsAndKeepsTheFile(string? before)
     {
         Cluster.Client = _ => Done();
         if (before is not null)
@@ -113,8 +113,8 @@ public sealed class StoreVerbTests : CommandLineSpec
             await File.WriteAllTextAsync(PathOf("value"), before);
         }
 
-        Assert.Equal(0, (await RunAsync("get", "42", "--file", PathOf("value"))).Status);
-        Assert.Equal(before is null ? null : "", File.Exists(PathOf("value")) ? await File.ReadAllTextAsync(PathOf("value")) : null);
+        Assert.Equal(1, (await RunAsync("get", "42", "--file", PathOf("value"))).Status);
+        Assert.Equal(before, File.Exists(PathOf("value")) ? await File.ReadAllTextAsync(PathOf("value")) : null);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Paxi.Actors.Journal;
 using ScottPlot;
 
 namespace Paxi.Bench.Reports.Charts;
@@ -227,7 +228,7 @@ internal sealed class Chart : IDisposable
         var picture = _plot.GetImageBytes(Width * PngScale, (Height + TitleRoom) * PngScale, ImageFormat.Png);
         _plot.ScaleFactor = 1;
         _plot.Remove(titles);
-        File.WriteAllBytes(Path.Combine(folder, $"{Name}.png"), picture);
+        ReplacedFile.Write(Path.Combine(folder, $"{Name}.png"), file => file.Write(picture));
     }
 
     public void Dispose() => _plot.Dispose();

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Paxi.Actors.Journal;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 
@@ -22,7 +23,9 @@ internal sealed class BackupFile(CliContext context, string path)
     /// <param name="write">Writes the export to the stream, with a header that announces the checksum.</param>
     public async Task<ExportSummary> WriteAsync(Func<Stream, Task<ExportSummary>> write, CancellationToken cancellation)
     {
-        using var file = Path is null ? null : await Files.LoadAsync(() => new ReplacedFile(Path), cancellation);
+        using var file = Path is null
+            ? null
+            : await Files.LoadAsync(() => new ReplacedFile(Path, FileReaders.Owner), cancellation);
         var target = file?.Stream ?? context.StrictBytes();
         using var hash = SHA256.Create();
         ExportSummary summary;

@@ -41,6 +41,7 @@ internal static class BackupSubcommands
         var subcommand = new Subcommand(
             "backup", HelpGroup.Run, "Back up all keys of a running cluster", "paxi backup keys.backup")
         {
+            HasTemporaryFiles = true,
             InShell = false,
             Notes =
             [

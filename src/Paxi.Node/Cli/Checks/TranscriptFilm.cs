@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Journal;
 using Paxi.Node.Common;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Simulation;
@@ -34,7 +35,8 @@ internal static class TranscriptFilm
             throw new UsageException($"{transcript}, {problem.Message.ReplaceLineEndings(" ")}");
         }
 
-        await Files.WriteAsync(path, Encoding.UTF8.GetBytes(film.Html), cancellation, "--film");
+        await Files.WriteAsync(
+            path, Encoding.UTF8.GetBytes(film.Html), FileReaders.PreviousOrDefault, "--film", cancellation);
         if (isJson)
         {
             JsonLine.Print(context.Out, json =>

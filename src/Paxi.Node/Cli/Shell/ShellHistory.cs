@@ -1,3 +1,5 @@
+using Paxi.Actors.Journal;
+
 namespace Paxi.Node.Cli.Shell;
 
 /// <summary>The shell's history, oldest first. Only the owner may read its file, because it contains values.</summary>
@@ -54,22 +56,7 @@ internal sealed class ShellHistory
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(_file)!);
-            var fresh = _file + ".new";
-            var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows())
-            {
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            }
-
-            using (var writer = new StreamWriter(fresh, options))
-            {
-                foreach (var line in _lines)
-                {
-                    writer.WriteLine(line);
-                }
-            }
-
-            File.Move(fresh, _file, overwrite: true);
+            ReplacedFile.WriteText(_file, file => _lines.ForEach(file.WriteLine), FileReaders.Owner);
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
         {

@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
@@ -19,6 +20,7 @@ internal static class ExportSubcommands
         var subcommand = new Subcommand(
             "export", HelpGroup.Store, "Export the keys of one revision to a file", "paxi export keys.jsonl")
         {
+            HasTemporaryFiles = true,
             Notes =
             [
                 "The format is JSON Lines: a header, one line per key, and a last line with the key count. "
@@ -72,7 +74,7 @@ internal static class ExportSubcommands
     {
         try
         {
-            using var file = path is null ? null : await Files.LoadAsync(() => new ReplacedFile(path), cancellation);
+            using var file = path is null ? null : await Files.LoadAsync(() => new ReplacedFile(path, FileReaders.Owner), cancellation);
             var target = file?.Stream ?? (isNamed ? context.StrictBytes() : context.Bytes);
             var summary = await new RevisionExport(call.Client, snapshots, target, isSealed: false)
                 .WriteAsync(new Scan(range) { Timeout = call.Timeout }, cancellation);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
@@ -42,7 +43,9 @@ internal static class StoreSubcommands
             Notes =
             [
                 "A missing key is not an error: the command prints `absent` to standard error and exits with 0. "
-                + "In that case, --json prints a null value, and --file empties an existing file.",
+                + "In that case, --json prints a null value.",
+                "--file F replaces the file only with a complete value. If the key is missing, the file is not "
+                + "changed, and the exit status is 1.",
                 "On a terminal, control characters are escaped (\\x1b). A pipe or file gets the exact bytes and a "
                 + "newline. To omit the newline, use '--file -'.",
                 "With --prefix, each line has a key, a tab and the value, always escaped. "
@@ -78,7 +81,8 @@ internal static class StoreSubcommands
                 await PrintValueAsync(context, reply.Value, parsed.GetValue(file), common.IsJson(parsed), cancellation);
             }
 
-            return common.Finish(context, parsed, "get", name, reply, "value", ExitStatus.Good);
+            var status = StatusOfGet(reply.Value is not null, parsed.GetValue(file));
+            return common.Finish(context, parsed, "get", name, reply, "value", status);
         });
         return subcommand;
     }
@@ -88,7 +92,7 @@ internal static class StoreSubcommands
     {
         var entry = (await call.DoAsync<ScanResult>(scan)).Entries is [var found] ? found : null;
         await PrintValueAsync(context, entry?.Value, file, call.IsJson, cancellation);
-        return call.Done(null, json =>
+        call.Done(null, json =>
         {
             json.WriteKey("key", scan.Range.ToString());
             json.WriteNumber("revision", scan.Revision);
@@ -98,7 +102,12 @@ internal static class StoreSubcommands
                 StoreCall.WriteEntry(json, entry, hasValue: false);
             }
         });
+        return StatusOfGet(entry is not null, file);
     }
+
+    /// <summary>A script must not continue with the earlier content of a file that got no value.</summary>
+    private static int StatusOfGet(bool hasValue, string? file) =>
+        hasValue || file is null or "-" ? ExitStatus.Good : ExitStatus.Failed;
 
     private static Subcommand Put(CliContext context)
     {
@@ -244,12 +253,6 @@ internal static class StoreSubcommands
             {
                 context.Error.WriteLine("absent");
             }
-
-            if (file is not (null or "-") && File.Exists(file))
-            {
-                // Otherwise a script would continue with an earlier value.
-                await Files.WriteAsync(file, ReadOnlyMemory<byte>.Empty, cancellation);
-            }
         }
         else if (file == "-")
         {
@@ -258,7 +261,7 @@ internal static class StoreSubcommands
         }
         else if (file is not null)
         {
-            await Files.WriteAsync(file, bytes, cancellation);
+            await Files.WriteAsync(file, bytes, FileReaders.PreviousOrOwner, "--file", cancellation);
         }
         else if (!json && context.Terminal)
         {

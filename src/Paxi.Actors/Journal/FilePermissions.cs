@@ -1,0 +1,61 @@
+using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+
+namespace Paxi.Actors.Journal;
+
+/// <summary>Gives a new file the permissions of the one that it replaces.</summary>
+[UnsupportedOSPlatform("windows")]
+internal static class FilePermissions
+{
+    private const UnixFileMode OfGroup = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute;
+    private const UnixFileMode Special = UnixFileMode.SetUser | UnixFileMode.SetGroup | UnixFileMode.StickyBit;
+
+    // From statx(2), whose structure is the same on all architectures.
+    private const int CurrentDirectory = -100;
+    private const uint UserAndGroup = 0x18;
+    private const int StatusWords = 64;
+    private const int UserWord = 5;
+    private const int GroupWord = 6;
+
+    private const uint Unchanged = uint.MaxValue;
+
+    public static void Copy(string from, SafeFileHandle to)
+    {
+        var mode = File.GetUnixFileMode(from) & ~Special;
+
+        // The permissions of one group must not pass to another.
+        if (OperatingSystem.IsLinux() && !TryCopyOwner(from, to))
+        {
+            mode &= ~OfGroup;
+        }
+
+        // Some file systems have one mode for all files, and refuse to set it.
+        if (File.GetUnixFileMode(to) != mode)
+        {
+            File.SetUnixFileMode(to, mode);
+        }
+    }
+
+    /// <returns>Whether the group was copied. Only root can also copy another user.</returns>
+    private static bool TryCopyOwner(string from, SafeFileHandle to)
+    {
+        var status = new uint[StatusWords];
+        if (Statx(CurrentDirectory, Encoding.UTF8.GetBytes(from + '\0'), 0, UserAndGroup, status) != 0)
+        {
+            return false;
+        }
+
+        return ChangeOwner(to, status[UserWord], status[GroupWord]) == 0
+            || ChangeOwner(to, Unchanged, status[GroupWord]) == 0;
+    }
+
+    [DllImport("libc", EntryPoint = "statx")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Statx(int directory, byte[] path, int flags, uint mask, [Out] uint[] status);
+
+    [DllImport("libc", EntryPoint = "fchown")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int ChangeOwner(SafeFileHandle file, uint user, uint group);
+}
