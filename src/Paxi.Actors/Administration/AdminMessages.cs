@@ -21,6 +21,7 @@ namespace Paxi.Actors.Administration;
 //   ReadOwner            OwnerRequest         KeyOwner
 //   ReadLoss             LossQuery            LossReport
 //   RemoveLostZone       RemoveLostZone       ChangeEnded
+//   Bootstrap                                 BootstrapAnswer
 
 /// <summary>What <c>paxi status</c> shows of one replica.</summary>
 /// <param name="Epoch">The epoch in which the replica's roles run; null until they have started.</param>

@@ -66,10 +66,15 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
 
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var operation = (AdminOperation)request[0];
-            return AdminWire.IsRestricted(operation) && !_changes.Permits(operation, sender, own)
+
+            // A cluster whose members may never change must still be created.
+            var changes = (operation, _changes) is (AdminOperation.Bootstrap, MemberChangeAccess.Off)
+                ? MemberChangeAccess.Local
+                : _changes;
+            return AdminWire.IsRestricted(operation) && !changes.Permits(operation, sender, own)
                 ? AdminWire.Failure(AdminOutcome.Forbidden, operation == AdminOperation.ChangeMembers
-                    ? _changes.Refusal()
-                    : $"this request is restricted like a membership change: {_changes.Refusal()}")
+                    ? changes.Refusal()
+                    : $"this request is restricted like a membership change: {changes.Refusal()}")
                 : await RunAsync(operation, request).ConfigureAwait(false);
         }
         catch (JsonException fault)
@@ -132,6 +137,7 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
             AdminOperation.ReadOwner => DoneAsync(_admin.ReadOwnerAsync(Checked(Read<OwnerRequest>()))),
             AdminOperation.ReadLoss => DoneAsync(_admin.ReadLossAsync(Read<LossQuery>())),
             AdminOperation.RemoveLostZone => ChangeAsync(Checked(Read<RemoveLostZone>())),
+            AdminOperation.Bootstrap => DoneAsync(_admin.BootstrapAsync()),
             _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };
 

@@ -60,6 +60,8 @@ internal sealed class ReplicaAdmin(IActorRef replica, TimeSpan timeout, Cancella
             : ChangeEnded.Refused(epoch, PlacementChange.Outdated(epoch.Number));
     }
 
+    public Task<BootstrapAnswer> BootstrapAsync() => AskAsync<BootstrapAnswer>(BootstrapRequest.Instance);
+
     public Task<QuotaChanged> ChangeQuotaAsync(ChangeQuota change) => AskAsync<QuotaChanged>(change);
 
     public Task<TransferResult> TransferLeadershipAsync(TransferLeadership request) =>

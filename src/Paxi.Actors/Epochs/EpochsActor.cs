@@ -97,6 +97,10 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 Sender.Tell(_parts.Floors.OnRequest(floors));
                 _parts.Planner.Advance();
                 break;
+            case BootstrapRequest:
+                Sender.Tell(_parts.Bootstrap.OnRequest());
+                _parts.Planner.Advance();
+                break;
             case FinishUpgrade:
                 _parts.Upgrade.OnRequest(ReplyToSender());
                 break;
@@ -256,7 +260,6 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
 
         var now = Context.System.Scheduler.MonotonicClock;
         _parts.Peers.Note(heartbeat.From, heartbeat.Number, heartbeat.IsSynced, now);
-        _parts.Bootstrap.OnHeartbeat(heartbeat);
         _parts.Removal.Check(_parts.Peers);
         _parts.Liveness.OnHeartbeat(heartbeat);
         _parts.Heartbeats.Reconcile(heartbeat.From, heartbeat.Number);

@@ -16,7 +16,6 @@ namespace Paxi.Actors.Hosting;
 /// <summary>Gives <see cref="StartPlanner"/> the options, the seed nodes and the log of an application.</summary>
 internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors actors)
 {
-    private readonly Lazy<StartMarker> _marker = new(() => new(actors, system.Provider.DefaultAddress));
     private volatile string? _reported;
     private LogLevel _reportedLevel;
 
@@ -33,20 +32,7 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
     private ImmutableArray<Address> Seeds =>
         system.HasExtension<Cluster>() ? [.. Cluster.Get(system).Settings.SeedNodes.Distinct()] : [];
 
-    /// <summary>Makes replicas that ask this seed node wait for its start. Call it as early as possible.</summary>
-    public void BeginStart()
-    {
-        if (!Seeds.IsEmpty)
-        {
-            _marker.Value.Set();
-        }
-    }
-
-    public void AbandonStart()
-    {
-        _marker.Value.Clear();
-        _reported = null;
-    }
+    public void AbandonStart() => _reported = null;
 
     /// <summary>Lists the replica at this system's address, if no replica is listed.</summary>
     /// <exception cref="ConfigurationException">
@@ -81,14 +67,24 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
     /// <summary>Whether the seed nodes may lead the replica to a cluster.</summary>
     public bool FollowsSeeds(PaxiSettings settings)
     {
-        // The only seed node finds its initial voters among the members of Akka.Cluster.
-        var needsOthers = !Seeds.IsEmpty && StartSettings.SetsInitialVoters(settings.Section);
-        return _isUnlisted || (settings.Replicas.Length == 1 && (needsOthers || !Seeds.Remove(Own).IsEmpty));
+        if (_isUnlisted)
+        {
+            return true;
+        }
+
+        if (settings.Replicas is not [var self] || Seeds.IsEmpty)
+        {
+            return false;
+        }
+
+        // The only seed node finds other initial voters among the members of Akka.Cluster.
+        var listed = StartSettings.ListedVoters(settings.Section);
+        return listed.IsEmpty ? !Seeds.Remove(Own).IsEmpty : !listed.SequenceEqual([self.Id]);
     }
 
     /// <summary>Blocks while a replica without data waits for the seed nodes.</summary>
     /// <param name="journal">Opened only if the seed nodes apply.</param>
-    /// <exception cref="ConfigurationException">The replica can neither join a cluster nor bootstrap one.</exception>
+    /// <exception cref="ConfigurationException">The replica cannot join the cluster that it has found.</exception>
     /// <exception cref="OperationCanceledException">The application or its actor system is stopping.</exception>
     public StartPlan Plan(PaxiOptions options, PaxiSettings settings, Lazy<IJournalStore> journal)
     {
@@ -113,8 +109,8 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
         }
 
         var others = request.Seeds?.Others ?? [];
-        var search = new SeedSearch(system, others, _marker.Value);
-        var plan = search.Listening(() => Run(new StartPlanner(request, search, Log)));
+        var search = new SeedSearch(system, others, actors);
+        var plan = Run(new StartPlanner(request, search, Log));
 
         // Members without a replica log each question as a dead letter, so they are asked only if addresses change.
         var lacksAddresses = request.HasMoved || plan.Voters.Any(voter => request.Data.Saved!.Find(voter) is null);

@@ -8,14 +8,13 @@ using Paxi.Remoting.Transport.Network;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>Asks other nodes about their replicas, from the actor system of this one.</summary>
-/// <param name="marker">Asks a node whose replica has no actors yet; null to take it for one without a replica.</param>
-internal sealed class NodeQuestions(ActorSystem system, StartMarker? marker = null)
+internal sealed class NodeQuestions(ActorSystem system)
 {
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>For how many rounds Akka.Remote drops the messages to a node after a failed connection.</summary>
-    public int GatedRounds => (int)Math.Ceiling(
-        system.Settings.Config.GetTimeSpan("akka.remote.retry-gate-closed-for") / BootstrapSearch.Round);
+    private int GatedRounds => (int)Math.Ceiling(
+        system.Settings.Config.GetTimeSpan("akka.remote.retry-gate-closed-for") / IStartNetwork.Round);
 
     /// <inheritdoc cref="NodeProbe"/>
     public async Task<SeedAnswer> AskAsync(Address node, IdClaim? claim, CancellationToken cancellation)
@@ -31,7 +30,7 @@ internal sealed class NodeQuestions(ActorSystem system, StartMarker? marker = nu
                 }
 
                 // The node listens, so Akka.Remote may have dropped the question because of an earlier failure.
-                await Task.Delay(BootstrapSearch.Round, cancellation).ConfigureAwait(false);
+                await Task.Delay(IStartNetwork.Round, cancellation).ConfigureAwait(false);
             }
 
             if (await RosterLookup.FindAsync(system, node, s_askTimeout, cancellation).ConfigureAwait(false)
@@ -41,9 +40,7 @@ internal sealed class NodeQuestions(ActorSystem system, StartMarker? marker = nu
                     node, await DescribeAsync(roster, claim, s_askTimeout, cancellation).ConfigureAwait(false));
             }
 
-            return marker is null
-                ? new SeedAnswer(node, SeedState.NoReplica)
-                : await marker.AskAsync(system, node, s_askTimeout, cancellation).ConfigureAwait(false);
+            return new SeedAnswer(node, SeedState.NoReplica);
         }
         catch (AskTimeoutException)
         {

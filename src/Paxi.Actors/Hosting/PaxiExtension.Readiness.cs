@@ -32,12 +32,7 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
     {
         while (true)
         {
-            if (_self is null || _system.WhenTerminated.IsCompleted)
-            {
-                throw new InvalidOperationException(
-                    $"the actor system {_system.Name} {(_self is null ? "hosts no replica" : "has terminated")}");
-            }
-
+            RequireReplica();
             switch (await StatusAsync(cancellation).ConfigureAwait(false))
             {
                 case { State: ReplicaState.Failed } failed:
@@ -78,6 +73,15 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
         catch (AskTimeoutException)
         {
             return null;
+        }
+    }
+
+    private void RequireReplica()
+    {
+        if (_self is null || _system.WhenTerminated.IsCompleted)
+        {
+            throw new InvalidOperationException(
+                $"the actor system {_system.Name} {(_self is null ? "hosts no replica" : "has terminated")}");
         }
     }
 

@@ -101,7 +101,8 @@ public sealed partial class PaxiExtension : IExtension
     /// Starts a replica in this system. Its <see cref="PaxiClientOptions.Addresses"/> and settings must be in the
     /// system's configuration already. <c>/user/links</c> and <c>/user/replica</c> forward to it, unless the
     /// application already uses those paths. Without addresses, a replica that has no data blocks until it has found
-    /// its cluster through the seed nodes (see <see cref="PaxiOptions"/>).
+    /// its cluster or all initial voters through the seed nodes. A start never creates a cluster on disk; see
+    /// <see cref="BootstrapAsync"/>.
     /// </summary>
     /// <exception cref="ConfigurationException">
     /// The section <c>paxi</c> is invalid, this system does not listen at the replica's address, the frames of
@@ -115,6 +116,40 @@ public sealed partial class PaxiExtension : IExtension
         var replica = StartWithoutForwards(options);
         Forward(replica);
         return replica;
+    }
+
+    /// <summary>
+    /// Creates the cluster, like <c>paxi bootstrap</c>. It waits until all initial voters are running and empty. Call
+    /// it on one of them in a one-time step, and never at every start: after a start without their volumes, the
+    /// replicas would create an empty store. Concurrent and repeated calls create one cluster.
+    /// </summary>
+    /// <param name="timeout">How long to wait; null for 60 seconds.</param>
+    /// <param name="cancellationToken">Ends the wait. The cluster may still be created.</param>
+    /// <returns>False if the cluster existed before, so that this call has changed nothing.</returns>
+    /// <exception cref="InvalidOperationException">This system hosts no replica.</exception>
+    /// <exception cref="TimeoutException">The message says what is missing. The call can be repeated.</exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
+    public async Task<bool> BootstrapAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+    {
+        var outcome = await BootstrapCall
+            .RunAsync(AskAsync, timeout ?? BootstrapCall.DefaultTimeout, cancellationToken).ConfigureAwait(false);
+        return outcome.Exists ? outcome.IsCreated : throw new TimeoutException(outcome.Problem);
+
+        async Task<BootstrapAnswer> AskAsync()
+        {
+            RequireReplica();
+            try
+            {
+                return Replica is { Replica: var replica }
+                    ? await new ReplicaAdmin(replica, StatusTimeout, cancellationToken).BootstrapAsync()
+                        .ConfigureAwait(false)
+                    : new(BootstrapState.Waiting, WhyNotReady(null)!);
+            }
+            catch (AskTimeoutException)
+            {
+                return new(BootstrapState.Proposed, ReplicaAdmin.NoAnswer);
+            }
+        }
     }
 
     /// <summary>
@@ -157,7 +192,6 @@ public sealed partial class PaxiExtension : IExtension
             Claim(options);
             try
             {
-                _start.BeginStart();
                 _replica = Start(options, _settings.Value);
             }
             catch

@@ -70,9 +70,9 @@ public class PaxiClientOptions
 
 /// <summary>The options of a replica. Its actor system must use remoting at the replica's address.</summary>
 /// <remarks>
-/// With Akka.Cluster, <see cref="PaxiClientOptions.Addresses"/> may be left out. The replicas in the setting
-/// <c>initial-voters</c> then bootstrap the cluster, and the others join it. The first start of such a replica waits
-/// for the seed nodes.
+/// With Akka.Cluster, <see cref="PaxiClientOptions.Addresses"/> may be left out. The first start of such a replica
+/// waits for the seed nodes. <see cref="PaxiExtension.BootstrapAsync"/> creates a cluster of the replicas in the
+/// setting <c>initial-voters</c>, and the others join it.
 /// </remarks>
 public sealed class PaxiOptions : PaxiClientOptions
 {
@@ -86,7 +86,7 @@ public sealed class PaxiOptions : PaxiClientOptions
     public Func<IStateMachine>? StateMachine { get; init; }
 
     /// <summary>
-    /// Whether the replica joins a running cluster, like <c>paxi server --join</c>. It then never bootstraps one. If it
+    /// Whether the replica joins a running cluster, like <c>paxi server --join</c>. It is then no initial voter. If it
     /// starts without a vote, because its ID is new, it was removed or it has lost its journal, it asks for one.
     /// </summary>
     /// <remarks>

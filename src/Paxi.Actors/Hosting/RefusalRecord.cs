@@ -9,11 +9,10 @@ namespace Paxi.Actors.Hosting;
 /// <summary>
 /// Remembers a refusal whose evidence is another running replica. A supervisor repeats the start until that replica is
 /// down, so the refusal must last until the operator deletes this file. It is beside the journal's directory, which
-/// stays unclaimed. Its second line is one of these:
+/// stays unclaimed. A file with the word <c>called</c> instead of <c>taken</c> records no refusal.
 /// <code>
 /// paxi refusal 1
 /// taken ADDRESS    the replica there has this ID, so this node must not start
-/// called TEXT      that replica took this empty node for a member, so it may join a cluster but not bootstrap one
 /// </code>
 /// </summary>
 /// <param name="path">Null to store nothing.</param>
@@ -29,11 +28,8 @@ internal sealed class RefusalRecord(string? path)
     /// <summary>Continues "stop ..." with the rest of the operator's step.</summary>
     public string AndDelete => path is null ? "" : $" and delete {path}";
 
-    /// <summary>Describes the replica that has called; null if none has.</summary>
-    public string? Caller => After(Called);
-
-    /// <summary>A file that cannot be read counts, because it may record the stricter refusal.</summary>
-    public bool IsTaken => _text is not null && Caller is null;
+    /// <summary>A file that cannot be read counts too.</summary>
+    public bool IsTaken => _text is not null && After(Called) is null;
 
     /// <summary>The address of the replica that had the ID; null if it is not known.</summary>
     public Address? Holder => After(Taken) is { } text ? Contact.FindActorSystem(text)?.Remote : null;
@@ -47,11 +43,6 @@ internal sealed class RefusalRecord(string? path)
     public void Clear(Action<string> warn) => Store(null, warn);
 
     public void SetHolder(Address holder, Action<string> warn) => Store($"{Taken}{holder}\n", warn);
-
-    public void SetCaller(string caller, Action<string> warn) => Store($"{Called}{caller}\n", warn);
-
-    /// <summary>Call it when the node has found the cluster that was calling.</summary>
-    public void ClearCaller(Action<string> warn) => Store(Caller is null ? _text : null, warn);
 
     private static string? Read(string? path)
     {

@@ -112,6 +112,8 @@ internal sealed class ReplicaHost : IReplicaObserver
         Joins = _plan.Decision.AsksForVote,
         HostAsksForVote = _plan.Decision.AsksForVote,
         AnnouncesMove = _plan.Decision.AnnouncesMove,
+        HowToBootstrap = _store.IsVolatile ? null : _plan.Terms.HowToBootstrap,
+        ReplacesLostJournal = _plan.Decision.Step == StartStep.JoinOrFindFounders,
         Observer = this,
         Protocol = _protocol,
         Quorums = quorums,
@@ -157,7 +159,7 @@ internal sealed class ReplicaHost : IReplicaObserver
             RangeSnapshots = new(() => new RangeSnapshotCursors(snapshots())),
         };
         _ = protection.Excluded.ContinueWith(excluded => _refusal.TrySetResult(excluded.Result), TaskScheduler.Default);
-        if (Stored is null && _plan.Decision.AsksForVote)
+        if (Stored is null && (_plan.Decision.AsksForVote || start.ReplacesLostJournal))
         {
             _ = WatchIdAsync(system);
         }

@@ -10,11 +10,11 @@ internal enum SeedState
     Down,
     Silent,
 
-    /// <summary>Its port is open, but it gives no description. A server that opens its journal does that.</summary>
+    /// <summary>Its port is open, but it gives no description.</summary>
     Listening,
     NoReplica,
 
-    /// <summary>It has no data, and may bootstrap a cluster.</summary>
+    /// <summary>It has no data, and may become a founder of a new cluster.</summary>
     Empty,
     Starting,
     InCluster,
@@ -29,9 +29,6 @@ internal sealed record SeedAnswer(Address Node, SeedState State, ClusterInfo? Cl
 
     /// <summary>False for another member of an application's Akka.Cluster.</summary>
     public bool IsSeed { get; init; } = true;
-
-    /// <summary>An empty node counts, because it may be about to bootstrap a cluster.</summary>
-    public bool MayHaveData => State is not (SeedState.Down or SeedState.NoReplica);
 
     public ReplicaAddress? Replica => Cluster?.Find(Cluster.From);
 
@@ -64,9 +61,7 @@ internal sealed record SeedAnswer(Address Node, SeedState State, ClusterInfo? Cl
             + "the system of a paxi server is named paxi, "
             + "and with access rules this replica needs the permission replicate)",
         SeedState.NoReplica => $"{Node} hosts no replica",
-        SeedState.Empty when Cluster!.InitialVoters is [_, ..] voters =>
-            $"{Cluster.From} at {Node} would bootstrap a cluster of {string.Join(", ", voters)}",
-        SeedState.Empty => $"{Cluster!.From} at {Node} has not found all of its initial voters, or may not bootstrap",
+        SeedState.Empty => $"{Cluster!.From} at {Node} has no data",
         SeedState.Starting or SeedState.Listening => $"the replica at {Node} is starting",
         _ => $"{Node} hosts replica {Cluster?.From}",
     };

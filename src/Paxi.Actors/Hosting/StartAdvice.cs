@@ -13,18 +13,10 @@ namespace Paxi.Actors.Hosting;
 /// <summary>The messages of a start that servers and embedded replicas share.</summary>
 internal static class StartAdvice
 {
-    public const string TooFewSeeds = $"paxi.{StartSettings.InitialVotersKey} or the quorums need several voters, "
-        + $"but {NodeFile.SeedsKey} has only one node; list a seed node for each initial voter";
-
     /// <summary>Continues a <see cref="QuorumException"/> about the voters of a new cluster.</summary>
     public static string ForQuorums(IEnumerable<ReplicaId> voters) =>
         $"the initial voters would be {string.Join(", ", voters)}. List enough nodes of each zone in "
-        + $"{NodeFile.SeedsKey}, and set {StartSettings.Together}";
-
-    /// <param name="caller">Describes a replica that has tried to reach this empty one.</param>
-    public static string ForCaller(ReplicaId self, string caller, StartTerms terms) =>
-        $"{self} has no data, but {caller} takes it for a member of a running cluster. Check that its volume is "
-        + $"mounted. To join that cluster again, {terms.HowToJoin}";
+        + NodeFile.SeedsKey;
 
     /// <summary>The warnings of each start.</summary>
     /// <param name="replicas">Those in this process, with the addresses at which they serve.</param>

@@ -1,9 +1,6 @@
-using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Replicas;
-using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Actors.Hosting;
@@ -46,17 +43,6 @@ internal enum SavedSettings
     Joined,
 }
 
-internal enum BootstrapPermission
-{
-    Allowed,
-
-    /// <summary><c>bootstrap = off</c></summary>
-    Forbidden,
-
-    /// <summary>With <c>--bootstrap on</c>, a first seed node does not wait for nodes that give no answer.</summary>
-    Requested,
-}
-
 /// <summary>The inputs of <see cref="StartDecision"/>. None of them depends on another node.</summary>
 internal sealed record StartFacts
 {
@@ -76,10 +62,8 @@ internal sealed record StartFacts
     /// <summary><c>--join</c>, or <see cref="PaxiOptions.Joins"/>.</summary>
     public bool IsJoinRequested { get; init; }
 
-    public BootstrapPermission Bootstrap { get; init; }
-
-    /// <inheritdoc cref="NeedsSeveral"/>
-    public bool NeedsSeveralVoters { get; init; }
+    /// <summary>Whether the node's own settings name the protocol, as a file for a whole cluster does.</summary>
+    public bool NamesProtocol { get; init; }
 
     /// <summary><c>epochs.remove-unreachable</c></summary>
     public bool RemovesUnreachable { get; init; }
@@ -93,38 +77,6 @@ internal sealed record StartFacts
     {
         const string Key = "epochs.remove-unreachable";
         return settings.Section.GetBoolean(Key) || saved?.Settings.GetValueOrDefault(Key) is "on" or "true";
-    }
-
-    public static BootstrapPermission PermissionIn(PaxiSettings settings) => settings switch
-    {
-        _ when !settings.Section.GetBoolean("bootstrap") => BootstrapPermission.Forbidden,
-        { Overrides.Bootstrap: null } => BootstrapPermission.Allowed,
-        _ => BootstrapPermission.Requested,
-    };
-
-    /// <summary>Whether <c>initial-voters</c> or the quorums rule out a new cluster of one voter.</summary>
-    public static bool NeedsSeveral(IProtocol protocol, Config settings)
-    {
-        if (StartSettings.SetsInitialVoters(settings))
-        {
-            return true;
-        }
-
-        try
-        {
-            // All nodes with one file must get the same result, so it must not depend on this node's zone.
-            var placement = protocol.Promises.PlacementRules ? PlacementSettings.ForBootstrap(settings) : null;
-            var zone = placement?.Rules.SelectMany(static rule => rule.Zones).FirstOrDefault((ushort)1) ?? 1;
-            var only = new ReplicaId(zone, 1);
-            _ = protocol.CreateQuorums([only], settings);
-            placement?.Check([only]);
-            return false;
-        }
-        catch (ArgumentException)
-        {
-            // If more voters do not help either, the start reports the mistake.
-            return true;
-        }
     }
 
     /// <returns>The state, and the epoch unless the journal is empty or damaged.</returns>

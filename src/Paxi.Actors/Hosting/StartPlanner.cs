@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Bootstrap;
 using Paxi.Actors.Membership;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
@@ -9,25 +11,27 @@ namespace Paxi.Actors.Hosting;
 /// <summary>Takes the step that <see cref="StartDecision"/> selects. StartPlan.cs has an overview.</summary>
 internal sealed class StartPlanner
 {
+    /// <summary>Nodes that start together normally wait for this many rounds, so that is no warning.</summary>
+    private const int QuietRounds = 16;
+
     private readonly StartRequest _request;
     private readonly IStartNetwork _network;
     private readonly StartLog _log;
     private readonly ReplicaAddress _self;
     private readonly StartFacts _facts;
-    private readonly RefusalRecord _record;
 
     public StartPlanner(StartRequest request, IStartNetwork network, StartLog log)
     {
         (_request, _network, _log, _self) = (request, network, log, request.Self);
         _facts = request.Facts();
-        _record = RefusalRecord.Of(request.Settings, _self.Id, request.HasDirectory);
-        TakenId = new TakenIdCheck(_self, request.Terms.Id, _record, network.ProbeAsync, log.Warn);
+        var record = RefusalRecord.Of(request.Settings, _self.Id, request.HasDirectory);
+        TakenId = new TakenIdCheck(_self, request.Terms.Id, record, network.ProbeAsync, log.Warn);
     }
 
     public TakenIdCheck TakenId { get; }
 
     /// <summary>The task does not complete while a replica without data waits for other nodes.</summary>
-    /// <exception cref="ConfigurationException">The replica can neither join a cluster nor bootstrap one.</exception>
+    /// <exception cref="ConfigurationException">The replica cannot join the cluster that it has found.</exception>
     public async Task<StartPlan> PlanAsync(CancellationToken cancellation)
     {
         var (decision, stored) = (StartDecision.Of(_facts), _request.Data.Stored);
@@ -43,26 +47,27 @@ internal sealed class StartPlanner
             await TakenId.RequireNoRecordAsync(cancellation).ConfigureAwait(false);
         }
 
-        if (_facts.Journal != JournalState.Empty)
-        {
-            _record.ClearCaller(_log.Warn);
-        }
-        else if (!_facts.ListsCluster && _request.Terms.HasSeedNodes
+        if (_facts is { Journal: JournalState.Empty, ListsCluster: false } && _request.Terms.HasSeedNodes
             && StartAdvice.ForAddress(_self.Id, _self.Remote, _request.Seeds!.All.Select(static seed => seed.Host))
                 is { } unstable)
         {
             _log.Warn(unstable);
         }
 
-        return await (decision.Step switch
+        try
         {
-            StartStep.FromList => Task.FromResult(plan),
-            StartStep.Restart => RestartAsync(plan, cancellation),
-            StartStep.RestartInheriting or StartStep.Join => JoinAsync(plan, cancellation),
-            StartStep.BootstrapUnlessFound => BootstrapUnlessFoundAsync(plan, cancellation),
-            StartStep.Refuse => throw Refusal(plan),
-            _ => BootstrapAsync(plan, cancellation),
-        }).ConfigureAwait(false);
+            return await (decision.Step switch
+            {
+                StartStep.FromList => Task.FromResult(plan),
+                StartStep.Restart => RestartAsync(plan, cancellation),
+                StartStep.JoinOrFindFounders => JoinOrFindFoundersAsync(plan, cancellation),
+                _ => JoinAsync(plan, cancellation),
+            }).ConfigureAwait(false);
+        }
+        finally
+        {
+            await _network.EndSearchAsync().ConfigureAwait(false);
+        }
     }
 
     /// <summary>Null unless a contact is in the journal's cluster. Another cluster causes a warning.</summary>
@@ -87,8 +92,7 @@ internal sealed class StartPlanner
     {
         var known = _request.Known?.WithProtocol(_self.Remote.Protocol);
         var stored = _facts.HasOtherSeeds ? _request.Data.Stored : null;
-        var followsSeeds = plan.Decision.AnnouncesMove && _facts.Journal != JournalState.OnlyVoter;
-        if (stored is not null && !followsSeeds)
+        if (stored is not null && _facts.Journal == JournalState.OnlyVoter)
         {
             // This start does not depend on the seed nodes, so they are asked only for the warning.
             _ = FindOwnClusterAsync(stored, cancellation)
@@ -101,7 +105,7 @@ internal sealed class StartPlanner
         }
 
         // The directory may have been moved or copied, and a copy must not take over from a running original.
-        if (plan.Decision.AnnouncesMove && known is not null)
+        if (known is not null)
         {
             await RequireFreeIdAsync(known, refusesUnknown: false, cancellation).ConfigureAwait(false);
         }
@@ -111,60 +115,49 @@ internal sealed class StartPlanner
         return plan with { Known = ClusterInfoFile.WithoutPeerAt(known, _self) };
     }
 
-    private async Task<StartPlan> BootstrapAsync(StartPlan plan, CancellationToken cancellation)
+    private async Task<StartPlan> JoinOrFindFoundersAsync(StartPlan plan, CancellationToken cancellation)
     {
+        var own = _request.Describe() with { InitialVoters = [] };
+        var ownEntries = _request.Seeds!.Own.Select(entry => SeedAnswer.Of(entry, own)).ToArray();
         var listed = StartSettings.ListedVoters(_request.Settings.Section);
-        var found = await (plan.Decision.Step == StartStep.BootstrapAlone
-            ? Search().AloneAsync(cancellation)
-            : Search().TogetherAsync(listed, _request.Seeds!.Own, cancellation)).ConfigureAwait(false);
-        if (found.InitialVoters is { } voters)
+        string? reported = null;
+        for (var round = 0; ; round++)
         {
-            return plan with { Voters = voters, Known = found };
-        }
+            var answers = await _network.AskAsync(cancellation).ConfigureAwait(false);
+            if (SeedAnswer.Newest(answers) is not null)
+            {
+                // The first answer may be that of an old machine, so the node asks again for a replica that is ready.
+                var found = await WaitForClusterAsync(cancellation).ConfigureAwait(false);
+                return await EnterAsync(plan with { Decision = StartDecision.Join }, found, cancellation)
+                    .ConfigureAwait(false);
+            }
 
-        // The first answer may be that of an old machine, so the node asks again for a replica that is ready.
-        await _network.EndSearchAsync().ConfigureAwait(false);
-        var result = await WaitForClusterAsync(cancellation).ConfigureAwait(false);
-        return await EnterAsync(plan with { Decision = StartDecision.Join }, result, cancellation)
-            .ConfigureAwait(false);
+            var (founders, obstacle) = Founders.Find(_self, listed, [.. ownEntries, .. answers]);
+            if (obstacle is null)
+            {
+                var ids = ImmutableArray.CreateRange(founders, static founder => founder.Id);
+                var known = own with { Founder = ids[0], Replicas = founders, InitialVoters = ids };
+                return plan with { Voters = ids, Known = known };
+            }
+
+            var line = ExplainWait(obstacle);
+            await _network.PublishAsync(own with { Waiting = line }).ConfigureAwait(false);
+            if (line != reported || round == QuietRounds)
+            {
+                (round < QuietRounds ? _log.Inform : _log.Warn)(reported = line);
+            }
+
+            await Task.Delay(IStartNetwork.Round, cancellation).ConfigureAwait(false);
+        }
     }
 
-    private async Task<StartPlan> BootstrapUnlessFoundAsync(StartPlan plan, CancellationToken cancellation)
+    /// <summary>The line has no control characters, which would make the node's description invalid.</summary>
+    private string ExplainWait(string obstacle)
     {
-        if (_facts.IsJoinRequested)
-        {
-            _network.Publish(null);
-        }
-
-        var result = SeedAnswer.ResultOf(
-            await Search().UnlessFoundAsync(listens: !_facts.IsJoinRequested, cancellation).ConfigureAwait(false));
-        var joining = plan with { Decision = StartDecision.Join, Source = result.Text };
-        var obstacle = result.Cluster is null
-            ? result.Text
-            : joining.Into(result.Cluster, _self.Id).FindConflict(_request.Protocol, _self.Id);
-
-        // Replicas with the same ID keep separate stores, unless they are told to join.
-        if (obstacle is null && !_facts.IsJoinRequested && result.Cluster!.Find(_self.Id)?.Remote is { } holder
-            && (await _network.ProbeAsync(holder, claim: null, cancellation).ConfigureAwait(false))
-                .IsReplica(_self.Id, result.Cluster.Deployment))
-        {
-            obstacle = $"its ID is taken by the replica at {holder}";
-        }
-
-        if (obstacle is null)
-        {
-            return await EnterAsync(joining, result, cancellation).ConfigureAwait(false);
-        }
-
-        if (!_facts.IsJoinRequested)
-        {
-            // Even a seed node without a replica may be about to start one.
-            _log.Warn($"{_self.Id} lists only itself, and starts as a cluster of its own: {obstacle}. If a seed node "
-                + "will have a replica that it should join, stop it, move its data directory aside, and leave out "
-                + "PaxiOptions.Addresses. To prevent a second store, set paxi.initial-voters.");
-        }
-
-        return plan;
+        var advice = _request.Settings.Journal == JournalKind.Memory
+            ? $"{_self.Id} waits for a cluster"
+            : ClusterBootstrap.Advice(_self.Id, _request.Terms.HowToBootstrap!);
+        return string.Concat($"{advice}. At present, {obstacle}".Select(static c => char.IsControl(c) ? ' ' : c));
     }
 
     /// <summary>Fetches the description of the cluster. A server waits for it only if it has no saved copy.</summary>
@@ -176,9 +169,6 @@ internal sealed class StartPlanner
             return await EnterAsync(plan, updated, cancellation).ConfigureAwait(false);
         }
 
-        // A node that could be told to bootstrap listens for members, so that it does not recommend that wrongly.
-        // Any other one must not appear, because the first seed node would wait for it.
-        _network.Publish(MayRecommendBootstrap() ? _request.Describe() with { InitialVoters = [] } : null);
         var found = await WaitForClusterAsync(cancellation).ConfigureAwait(false);
         return await EnterAsync(plan, found, cancellation).ConfigureAwait(false);
     }
@@ -186,14 +176,12 @@ internal sealed class StartPlanner
     private async Task<StartPlan> EnterAsync(StartPlan plan, SearchResult found, CancellationToken cancellation)
     {
         await _network.EndSearchAsync().ConfigureAwait(false);
-        _record.ClearCaller(_log.Warn);
 
         // A node with data may find its own port or that of a restarting peer at its previous address.
         var isFirstStart = _facts.Journal == JournalState.Empty && _request.HasMoved;
         await RequireFreeIdAsync(found.Cluster!, refusesUnknown: isFirstStart, cancellation).ConfigureAwait(false);
         cancellation.ThrowIfCancellationRequested();
-        var isFounder = plan.Decision.Step == StartStep.RestartInheriting
-            && _facts is { Saved: SavedSettings.Own, NeedsSeveralVoters: true };
+        var isFounder = plan.Decision.Step == StartStep.RestartInheriting && _facts.Saved == SavedSettings.Own;
         plan = plan.Into(found.Cluster!, _self.Id) with { Source = found.Text, HasJoined = !isFounder };
 
         // A server checks this once it has inherited its protocol.
@@ -212,9 +200,17 @@ internal sealed class StartPlanner
                 return result;
             }
 
+            var why = _facts.Journal == JournalState.Empty
+                ? "Start a voter of that cluster"
+                : "This node has data but no usable deployment.json, so it needs the settings of a running voter";
+
+            // The answers are not repeated to other nodes, because they may include this line.
+            var waiting = _request.Describe() with { Waiting = $"{_self.Id} waits for a cluster to join. {why}" };
+            await _network.PublishAsync(waiting).ConfigureAwait(false);
+
             // Nodes that start together normally wait for a few seconds.
             (isFirst ? _log.Inform : _log.Warn)(
-                $"{_self.Id} waits for a cluster to join: {result.Text}; still waiting. {WhyWaiting()}");
+                $"{_self.Id} waits for a cluster to join: {result.Text}; still waiting. {why}");
         }
     }
 
@@ -251,59 +247,6 @@ internal sealed class StartPlanner
 
     private Task RequireFreeIdAsync(ClusterInfo cluster, bool refusesUnknown, CancellationToken cancellation) =>
         TakenId.RunAsync(cluster.Find(_self.Id)?.Remote, cluster.Deployment, refusesUnknown, cancellation);
-
-    private BootstrapSearch Search() => new(_request.Describe(), _network, _record, _request.Terms, _log)
-    {
-        Rounds = _network.ListeningRounds,
-        IsRequested = _facts.Bootstrap == BootstrapPermission.Requested,
-    };
-
-    /// <summary>An error about the quorums is more exact than that about the seed nodes.</summary>
-    private ConfigurationException Refusal(StartPlan plan)
-    {
-        var (protocol, settings) = (_request.Protocol, _request.Settings);
-        plan = plan with { Known = _request.Describe() with { InitialVoters = plan.Voters } };
-        _ = plan.CreateQuorums(protocol, settings, _self.Id, () => ReplicaHost.CreateStore(settings));
-        plan.CheckBootstrap(protocol, settings);
-        return new ConfigurationException($"{StartAdvice.TooFewSeeds} ({settings.Source})");
-    }
-
-    private bool MayRecommendBootstrap() =>
-        _facts is { IsServer: true, Journal: JournalState.Empty, IsJoinRequested: false }
-        && (_facts.NeedsSeveralVoters || _facts.IsFirstSeed);
-
-    private string WhyWaiting()
-    {
-        const string IfNew = "this node only joins. If the cluster is new, start";
-        if (_facts.Journal != JournalState.Empty)
-        {
-            return "This node has data but no usable deployment.json, so it needs the settings of a running voter";
-        }
-
-        if ((_network.FindCaller([]) ?? _record.Caller) is { } caller)
-        {
-            // A later start may have --bootstrap on, and find the members down.
-            if (MayRecommendBootstrap())
-            {
-                _record.SetCaller(caller, _log.Warn);
-            }
-
-            return StartAdvice.ForCaller(_self.Id, caller, _request.Terms);
-        }
-
-        return _facts switch
-        {
-            { Bootstrap: BootstrapPermission.Forbidden } when MayRecommendBootstrap() =>
-                $"With bootstrap = off, {IfNew} the seed nodes once with --bootstrap on",
-            { ListsItself: true } when MayRecommendBootstrap() =>
-                $"With paxi.address and another seed node, {IfNew} it once with --bootstrap on",
-            { IsJoinRequested: true } => "With Joins, this replica only joins",
-            { Bootstrap: BootstrapPermission.Forbidden } => "With bootstrap = off, this node only joins",
-            _ => $"Only the first seed node bootstraps a cluster, unless all have {StartSettings.Together}, and this "
-                + $"node is {_self.Remote}" + (_facts.IsServer ? "" : ". If the first one is to host no replica, list "
-                + $"the IDs of the first replicas in paxi.{StartSettings.InitialVotersKey}"),
-        };
-    }
 
     private void WarnOfOtherCluster(string source) => _log.Warn(
         $"{source} is not the cluster that this journal belongs to, so {_request.Terms.Contacts} is ignored. To "

@@ -62,24 +62,18 @@ internal sealed record StartRequest(PaxiSettings Settings, IProtocol Protocol, R
             return facts with { ListsCluster = true };
         }
 
-        var needsSeveral = StartFacts.NeedsSeveral(Protocol, Settings.Section);
         return facts with
         {
             ListsItself = ListsItself,
             IsFirstSeed = Seeds.IsFirst,
             HasOtherSeeds = !Seeds.Others.IsEmpty,
-            Bootstrap = StartFacts.PermissionIn(Settings),
-            NeedsSeveralVoters = needsSeveral,
+            NamesProtocol = Settings.Written.HasPath("algorithm"),
             RemovesUnreachable = StartFacts.RemovesUnreachableIn(Settings, Data.Saved),
             Journal = Data.Journal,
             Saved = Data.Saved switch
             {
                 null => Data.FitsSettings ? SavedSettings.None : SavedSettings.Lost,
                 { HasJoined: true } => SavedSettings.Joined,
-
-                // Early releases did not mark a join. If one node has bootstrapped alone, all others have joined.
-                var saved when saved.Founder != saved.From && Settings.IsNodeFile && !needsSeveral =>
-                    SavedSettings.Joined,
                 _ => SavedSettings.Own,
             },
         };

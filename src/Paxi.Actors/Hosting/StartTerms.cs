@@ -17,15 +17,17 @@ internal sealed record StartTerms
     public static StartTerms OfOptions { get; } =
         new() { Contacts = "--join", Id = "--id", Address = "--address", With = "--with" };
 
-    public static StartTerms OfUp { get; } =
-        new() { HowToAskForVote = "start it with paxi server and --join ADDRESS of a voter to ask for one" };
+    public static StartTerms OfUp { get; } = new()
+    {
+        HowToAskForVote = "start it with paxi server and --join ADDRESS of a voter to ask for one",
+        HowToBootstrap = null,
+    };
 
     public static StartTerms OfApplication { get; } = new()
     {
         IsServer = false,
         HowToAskForVote = "set PaxiOptions.Joins, or start it with seed nodes and an empty directory, to ask for one",
-        HowToJoin = $"add that replica's address to {NodeFile.SeedsKey}",
-        HowToBootstrapAlone = "list only this replica in PaxiOptions.Addresses",
+        HowToBootstrap = "run `paxi bootstrap` or call PaxiExtension.BootstrapAsync",
         HowToMatchProtocol = "use the same PaxiOptions.Protocol",
     };
 
@@ -42,9 +44,8 @@ internal sealed record StartTerms
 
     public string HowToAskForVote { get; init; } = "start it with --join ADDRESS of a voter to ask for one";
 
-    public string HowToJoin { get; init; } = "start it with --join ADDRESS of that replica";
-
-    public string HowToBootstrapAlone { get; init; } = "start this node with --bootstrap on";
+    /// <summary>Null for <c>paxi up</c>, which has all replicas and creates their cluster itself.</summary>
+    public string? HowToBootstrap { get; init; } = "run `paxi bootstrap`";
 
     public string HowToMatchProtocol { get; init; } = "do not set an algorithm";
 

@@ -52,6 +52,12 @@ internal sealed class AdminRequests(
             case ChangeMembers or FinishUpgrade or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message, phase, epoch);
                 break;
+            case BootstrapRequest when phase is WithEpochs { Epochs: var epochs }:
+                epochs.Forward(message);
+                break;
+            case BootstrapRequest:
+                actor.Sender.Tell(new BootstrapAnswer(BootstrapState.Waiting, $"{NotRunning}: {phase.Reason}"));
+                break;
             case EnableWriteLimits when !protocol.Promises.LimitsVersions || roles?.MachineMonitor is not null:
                 actor.Sender.Tell(new WriteLimitsDecided(null));
                 break;

@@ -35,9 +35,7 @@ internal static class ConfiguredPlacement
     /// <exception cref="Quorums.QuorumException">The voters cannot satisfy a rule.</exception>
     public static Placement? ForBootstrap(IProtocol protocol, ImmutableArray<ReplicaId> voters, Config settings)
     {
-        var placement = EpochOptions.Create(settings).MayBootstrap
-            ? ReplicaStart.ConfiguredEpoch(protocol, voters, settings).Placement
-            : null;
+        var placement = ReplicaStart.ConfiguredEpoch(protocol, voters, settings).Placement;
         placement?.Check(voters);
         return placement;
     }

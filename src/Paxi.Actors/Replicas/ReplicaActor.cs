@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Bootstrap;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Roles;
@@ -368,9 +369,14 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             return;
         }
 
-        Enter(new AwaitingVote(journal, epochs, Previous: null, startup.Wait == StartupWait.ClusterIds
-            ? "is asking the other replicas in its configuration for their cluster ID"
-            : "waits to learn whether it has voted before; a majority of the voters must be reachable"));
+        Enter(new AwaitingVote(journal, epochs, Previous: null, startup switch
+        {
+            { Wait: StartupWait.ClusterIds } =>
+                "is asking the other replicas in its configuration for their cluster ID",
+            { FirstStart.Founds: true } when _start.HowToBootstrap is { } how =>
+                ClusterBootstrap.Advice(_start.Self, how),
+            _ => "waits to learn whether it has voted before; a majority of the voters must be reachable",
+        }));
     }
 
     /// <summary>Starts the roles, unless the protocol has to write to the journal first.</summary>

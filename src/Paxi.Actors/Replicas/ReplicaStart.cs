@@ -55,6 +55,15 @@ public sealed record ReplicaStart
     /// </summary>
     internal bool HostAsksForVote { get; init; }
 
+    /// <summary>
+    /// How the operator sends a <see cref="BootstrapRequest"/>, for messages. With null, empty replicas create their
+    /// cluster without one, which is only for those that have nothing to lose or that all run in one process.
+    /// </summary>
+    internal string? HowToBootstrap { get; init; }
+
+    /// <summary>Whether a founder that finds its journal lost asks to be replaced, as one that joins does.</summary>
+    internal bool ReplacesLostJournal { get; init; }
+
     /// <summary>Whether a new address is a move that all other voters must record (PendingMove.cs).</summary>
     internal bool AnnouncesMove
     {

@@ -35,6 +35,9 @@ internal sealed record StartupInputs(ReplicaId Self, Epoch FirstEpoch, Immutable
     /// <summary>Whether the journal is in memory, so that every restart of the process loses it.</summary>
     public bool IsVolatile { get; init; }
 
+    /// <summary>See <see cref="ReplicaStart.ReplacesLostJournal"/>.</summary>
+    public bool ReplacesLostJournal { get; init; }
+
     /// <summary>The newest epoch in the journal; null if there is none.</summary>
     public Epoch? Stored { get; init; }
 
@@ -45,6 +48,7 @@ internal sealed record StartupInputs(ReplicaId Self, Epoch FirstEpoch, Immutable
     {
         Joins = start.Joins,
         IsVolatile = start.Store.IsVolatile,
+        ReplacesLostJournal = start.ReplacesLostJournal,
         Stored = EpochJournal.Find(start.Store),
         JournalId = EpochJournal.FindId(start.Store),
     };
@@ -65,7 +69,7 @@ internal sealed record Startup(Epoch Epoch, StartupWait Wait, FirstStart? FirstS
         {
             var first = new FirstStart(
                 Founds: inputs.Stored is null && !inputs.Joins && isConfiguredVoter,
-                Asks: inputs.Joins || inputs.IsVolatile);
+                Asks: inputs.Joins || inputs.IsVolatile || inputs.ReplacesLostJournal);
             return new Startup(epoch, StartupWait.Admission, first, first.Asks && epoch.Voters.Contains(self));
         }
 

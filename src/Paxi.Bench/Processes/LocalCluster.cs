@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Administration;
 using Paxi.Node.Common;
 
 namespace Paxi.Bench.Processes;
@@ -7,12 +8,17 @@ namespace Paxi.Bench.Processes;
 /// <summary>Runs one <c>paxi server</c> process for each replica. They never outlive this process.</summary>
 internal sealed class LocalCluster : IAsyncDisposable
 {
+    /// <summary>Allows for many replicas that start at once on a busy machine.</summary>
+    private static readonly TimeSpan s_bootstrapTimeout = TimeSpan.FromMinutes(5);
+
     private readonly ReplicaId[] _ids;
+    private readonly CancellationTokenSource _disposed = new();
 
     private LocalCluster(Func<ReplicaId, string> configOf, PaxiSettings settings, PaxiBuild build)
     {
         (Settings, _ids) = (settings, [.. settings.Ids.Order()]);
         Group = new ProcessGroup("replica", _ids.Length, index => Start(_ids[index], configOf(_ids[index]), build));
+        Death = Task.WhenAny(Group.Death, BootstrapAsync(_disposed.Token)).Unwrap();
     }
 
     public PaxiSettings Settings { get; }
@@ -23,10 +29,10 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>The names and process IDs of the running replicas, ordered by replica ID.</summary>
     public IReadOnlyList<(string Name, int Id)> Processes => Group.Processes;
 
-    /// <summary>Completes when a replica exits unexpectedly, with its name and last lines of output.</summary>
-    public Task<BenchException> Death => Group.Death;
+    /// <summary>Completes when a replica exits unexpectedly, or if the cluster cannot be created.</summary>
+    public Task<BenchException> Death { get; }
 
-    /// <summary>Starts all replicas, and does not wait until they are ready.</summary>
+    /// <summary>Starts all replicas and creates their cluster, but does not wait for either.</summary>
     /// <param name="configPath">The file that <paramref name="settings"/> came from.</param>
     /// <param name="settings">Supplies the algorithm, the kind of journal and the data directory.</param>
     public static LocalCluster Start(string configPath, PaxiSettings settings, PaxiBuild build) =>
@@ -67,7 +73,31 @@ internal sealed class LocalCluster : IAsyncDisposable
     public Task<T> WhileAliveAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation) =>
         ProcessMonitor.RunWhileAliveAsync(Death, work, cancellation);
 
-    public ValueTask DisposeAsync() => Group.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _disposed.CancelAsync();
+        await Group.DisposeAsync();
+    }
+
+    /// <returns>Its own failure, or else that of a replica.</returns>
+    private async Task<BenchException> BootstrapAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            // Replicas whose journals are in memory create their cluster themselves.
+            if (Settings.Journal == JournalKind.Disk
+                && await BootstrapClient.TryAsync(Settings, s_bootstrapTimeout, cancellation) is { } problem)
+            {
+                return new BenchException(problem);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The run has ended.
+        }
+
+        return await Group.Death;
+    }
 
     private ChildProcess Start(ReplicaId id, string config, PaxiBuild build) => build.Start(id.ToString(),
     [

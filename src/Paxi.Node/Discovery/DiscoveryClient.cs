@@ -10,6 +10,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
 using Paxi.Client.Members;
+using Paxi.Node.Common;
 using Paxi.Node.Compatibility;
 using Paxi.Node.Configuration;
 using Paxi.Node.HttpCommon;
@@ -32,6 +33,11 @@ namespace Paxi.Node.Discovery;
 internal sealed class DiscoveryClient(
     string option, ImmutableArray<Contact> contacts, TimeSpan timeout, MachineSettings own)
 {
+    /// <summary>Marks the response of a node that has not started its replica. The body says why.</summary>
+    public const string WaitingHeader = "Paxi-Waiting";
+
+    private const int MaxReasonLength = 2000;
+
     private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
@@ -61,6 +67,10 @@ internal sealed class DiscoveryClient(
 
     /// <summary>Sent before each request over Akka.Remote; null for none.</summary>
     public IdClaim? Claim { get; init; }
+
+    /// <summary>One client for each of the addresses.</summary>
+    public IEnumerable<DiscoveryClient> ForEachAddress() =>
+        contacts.Select(contact => new DiscoveryClient(option, [contact], timeout, own));
 
     /// <summary>The credentials of the requests. A client continues with the same ones.</summary>
     public MachineSettings Own => own;
@@ -334,6 +344,8 @@ internal sealed class DiscoveryClient(
         return response.StatusCode switch
         {
             HttpStatusCode.OK => OldReplicas.IsVoterList(body) ? TooOld : Read(body) with { Rest = there.Rest },
+            _ when response.Headers.Contains(WaitingHeader) =>
+                new Answer(null, ValueText.Show(Encoding.UTF8.GetBytes(body.TrimEnd()), MaxReasonLength)),
             >= HttpStatusCode.BadGateway =>
                 new Answer(null, $"no replica answers there (HTTP status {(int)response.StatusCode})"),
             _ when RestClient.Denial(response, body) is { } denial =>
@@ -368,6 +380,7 @@ internal sealed class DiscoveryClient(
             var isEmbedded = RosterLookup.IsEmbedded(roster);
             return await NodeQuestions.DescribeAsync(roster, Claim, AskTimeout, cancellation) switch
             {
+                { Waiting: { } why } early => new Answer(null, why) { BeforeStart = early, IsEmbedded = isEmbedded },
                 var early when !hasReplica && !isEmbedded => Starting with { BeforeStart = early },
                 null => NotANode,
                 var info => new Answer(info, "") { IsEmbedded = isEmbedded },

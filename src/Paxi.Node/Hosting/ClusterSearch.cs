@@ -1,24 +1,17 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.Configuration;
-using Akka.Remote;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Node.Common;
-using Paxi.Node.Configuration;
 using Paxi.Node.Discovery;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Connections;
-using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// The network of a server before its replica starts. It answers from a temporary actor system at the node's address,
-/// which has the TLS settings and access rules of the replica.
+/// The network of a server before its replica starts. While it waits, it answers through
+/// <see cref="WaitingPorts"/>.
 /// </summary>
 /// <param name="contacts">The other seed nodes, or the addresses of <c>--join</c>.</param>
 /// <param name="probeTimeout">How long a process at the replica's previous address may take to identify itself.</param>
@@ -33,11 +26,7 @@ internal sealed class ClusterSearch(
     public static readonly TimeSpan ShortWait = TimeSpan.FromSeconds(5);
 
     private readonly DiscoveryClient _client = new(request.Terms.Contacts, contacts, TimeSpan.FromSeconds(10), own);
-    private ActorSystem? _system;
-    private volatile string _answer = "";
-    private volatile Address[] _callers = [];
-
-    public int ListeningRounds => BootstrapSearch.QuietRounds;
+    private readonly WaitingPorts _ports = new(request.Settings, request.Self);
 
     public Task<SeedAnswer[]> AskAsync(CancellationToken cancellation) => _client.AskEachAsync(cancellation);
 
@@ -94,81 +83,13 @@ internal sealed class ClusterSearch(
         }
     }
 
-    public void Publish(ClusterInfo? own)
-    {
-        if (own is not null)
-        {
-            _answer = own.ToJson();
-            _system ??= Listen(request.Settings, request.Self);
-        }
-    }
-
-    /// <remarks>Without TLS a caller can claim any address, so the address is reported but never contacted.</remarks>
-    public string? FindCaller(IReadOnlyCollection<ReplicaAddress> expected) =>
-        _callers.Except(expected.Select(static replica => replica.Remote)).FirstOrDefault() is { } caller
-            ? $"the replica at {caller}"
-            : null;
+    public Task PublishAsync(ClusterInfo own) => _ports.PublishAsync(own);
 
     public async ValueTask DisposeAsync() => await EndSearchAsync();
 
     public async Task EndSearchAsync()
     {
         await _client.CloseAsync();
-        await (_system?.Terminate() ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        _system = null;
-    }
-
-    private ActorSystem Listen(PaxiSettings settings, ReplicaAddress self)
-    {
-        var host = PortCheck.RemotingHost(settings, self);
-        var config = ConfigurationFactory.ParseString(FormattableString.Invariant($$"""
-            akka.extensions = []
-            {{NodeFile.Tcp}} {
-              hostname = "{{host}}", port = {{PortCheck.RemotingPort(settings, self)}}
-              public-hostname = "{{self.Remote.Host.Trim('[', ']')}}", public-port = {{self.Remote.Port}}
-              dns-use-ipv6 = {{SystemConfiguration.UsesIpv6(host)}}
-              {{ClusterIds.NodeKey}} = 0
-            }
-            """)).WithFallback(AkkaLog.Off).WithFallback(FixedAkkaSettings.Config)
-            .WithFallback(SystemConfiguration.Node(settings));
-        var access = new AccessControl(settings.Access, static _ => { }, static _ => { });
-        try
-        {
-            var setup = SystemConfiguration.Setup(settings, config).And(access);
-            var system = ActorSystem.Create(PaxiSettings.SystemName, setup);
-            var responder = system.ActorOf(Props.Create(() => new Responder(this)), ClusterInfo.ActorName);
-            system.EventStream.Subscribe(responder, typeof(AssociationEvent));
-            system.EventStream.Subscribe(responder, typeof(Akka.Event.DeadLetter));
-            return system;
-        }
-        catch (Exception fault) when (NodeHost.ExplainFailedStart(fault, settings) is { } explained)
-        {
-            throw explained;
-        }
-    }
-
-    private void OnCall(Address node)
-    {
-        // Clients, and new nodes that wait for this one, have actor systems with other names.
-        if (node is { System: PaxiSettings.SystemName, HasGlobalScope: true })
-        {
-            _callers = [.. _callers.Union([node]).Take(ClusterInfo.MaxReplicas)];
-        }
-    }
-
-    private sealed class Responder : ReceiveActor
-    {
-        public Responder(ClusterSearch search)
-        {
-            Receive<AssociationEvent>(association => search.OnCall(association.RemoteAddress));
-
-            // A replica may have connected before this actor subscribed, so its messages count too.
-            Receive<Akka.Event.DeadLetter>(letter => search.OnCall(letter.Sender.Path.Address));
-            Receive<string>(static text => text == ClusterInfo.Question, _ =>
-            {
-                search.OnCall(Sender.Path.Address);
-                Sender.Tell(search._answer);
-            });
-        }
+        await _ports.CloseAsync();
     }
 }

@@ -81,13 +81,9 @@ internal sealed class InheritingStart(StartRequest request, MachineSettings own,
     private static IEnumerable<KeyValuePair<string, string>> GridOf(ClusterInfo info) =>
         info.Settings.Where(static pair => pair.Key is "grid.fz" or "grid.fn");
 
-    /// <summary>
-    /// Whether the node's file is one with which several nodes bootstrap a cluster. A member may have added
-    /// <c>initial-voters</c> to a file that relies on others, but such a file names no protocol.
-    /// </summary>
+    /// <summary>Whether the node's file is that of a founder, or names the protocol as such a file does.</summary>
     private bool DescribesCluster(StartPlan plan) =>
-        !request.Settings.InheritsSettings && request.Facts().NeedsSeveralVoters
-        && (!plan.HasJoined || own.Section.HasPath("algorithm"));
+        !request.Settings.InheritsSettings && (!plan.HasJoined || request.Facts().NamesProtocol);
 
     private bool CanOpenJournal(Deployment deployment)
     {

@@ -41,8 +41,8 @@ public static class NodeHost
         PaxiSettings settings, ReplicaAddress self, JoinTarget? join, NodeConsole output,
         CancellationToken cancellation)
     {
-        using var start = new ServerStart(output, cancellation);
-        return await RunAsync(await start.FromFileAsync(settings, self, join), [self], output, cancellation, start);
+        var start = new ServerStart(output, cancellation);
+        return await RunAsync(await start.FromFileAsync(settings, self, join), [self], output, cancellation);
     }
 
     /// <inheritdoc cref="ServerStart.FromOptionsAsync"/>
@@ -50,9 +50,9 @@ public static class NodeHost
         ReplicaAddress self, ImmutableArray<ReplicaId> with, MachineSettings own, ImmutableArray<Contact> contacts,
         NodeConsole output, CancellationToken cancellation)
     {
-        using var start = new ServerStart(output, cancellation);
+        var start = new ServerStart(output, cancellation);
         var deployment = await start.FromOptionsAsync(self, with, own, contacts);
-        return await RunAsync(deployment, [self], output, cancellation, start);
+        return await RunAsync(deployment, [self], output, cancellation);
     }
 
     /// <summary>Runs all configured replicas in this process, each in its own actor system.</summary>
@@ -63,7 +63,7 @@ public static class NodeHost
     internal static async Task<int> RunUpAsync(
         PaxiSettings settings, Regions? regions, NodeConsole output, CancellationToken cancellation)
     {
-        using var start = new ServerStart(output, cancellation);
+        var start = new ServerStart(output, cancellation);
         if (await start.ReadSeedsAsync(settings) is not null)
         {
             return await RunReplicaAsync(settings, settings.Replicas[0], join: null, output, cancellation);
@@ -75,10 +75,9 @@ public static class NodeHost
         return await RunAsync(deployment, settings.Replicas, output, cancellation, isUp: true);
     }
 
-    /// <param name="hold">Keeps the node's port open until it is disposed of.</param>
     internal static async Task<int> RunAsync(
         Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, NodeConsole console,
-        CancellationToken cancellation, IDisposable? hold = null, bool isUp = false)
+        CancellationToken cancellation, bool isUp = false)
     {
         // Ctrl-C can cancel a subcommand gracefully only after the subcommand has returned its task.
         await Task.Yield();
@@ -118,7 +117,6 @@ public static class NodeHost
         using var starting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {
-            hold?.Dispose();
             await StartAsync(nodes, deployment.Settings, cancellation);
             announce.Replaced(nodes.Select(static node => node.System.Settings.Config));
             supervisor.Watch(nodes, deployment.Protocol.NeedsLeader);

@@ -44,7 +44,7 @@ internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
         if (settings.IsNodeFile && written.IsEmpty)
         {
             throw new ConfigurationException($"{NodeFile.SeedsKey} is missing: list a node of the cluster to join it, "
-                + $"or set it to [\"{self.Remote}\"] to bootstrap a new cluster ({settings.Source})");
+                + $"or set it to [\"{self.Remote}\"] for a new cluster of this node alone ({settings.Source})");
         }
 
         // A section that was written for an application has the seed nodes of another actor system.

@@ -3,7 +3,6 @@ using System.Net;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
-using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
 using Paxi.Node.Configuration;
 using Paxi.Remoting.Configuration;
@@ -14,12 +13,9 @@ namespace Paxi.Node.Hosting;
 
 /// <summary>
 /// Gives <see cref="StartPlanner"/> the file or the options of a server, and adds its ports and inherited settings.
-/// Dispose of it just before the node opens its ports.
 /// </summary>
-internal sealed class ServerStart(NodeConsole output, CancellationToken cancellation) : IDisposable
+internal sealed class ServerStart(NodeConsole output, CancellationToken cancellation)
 {
-    private PortHold? _hold;
-
     /// <param name="join">Null without <c>--join</c>.</param>
     /// <inheritdoc cref="NodeHost.RunServerAsync" path="/exception"/>
     public async Task<Deployment> FromFileAsync(PaxiSettings settings, ReplicaAddress self, JoinTarget? join)
@@ -57,8 +53,6 @@ internal sealed class ServerStart(NodeConsole output, CancellationToken cancella
     /// <inheritdoc cref="SeedList.ReadAsync"/>
     public Task<SeedList?> ReadSeedsAsync(PaxiSettings settings) => SeedList.ReadAsync(settings, ResolveAsync);
 
-    public void Dispose() => _hold?.Dispose();
-
     private async Task<Deployment> FromListAsync(PaxiSettings settings, ReplicaAddress self, JoinTarget? join)
     {
         var deployment = StartingDeployment.Of(settings, [self], joins: join is not null);
@@ -79,12 +73,6 @@ internal sealed class ServerStart(NodeConsole output, CancellationToken cancella
     {
         var self = settings.Replicas[0];
         await PortCheck.CheckAsync(settings, self, output.Warning, cancellation);
-        if (settings.Journal == JournalKind.Disk
-            && JournalDirectory.FindIdentity(ReplicaHost.DirectoryOf(settings, self.Id)) is not null)
-        {
-            _hold = new PortHold(PortCheck.RemotingEndPoint(settings, self));
-        }
-
         var data = NodeData.Read(settings, output.Warning);
         var namesPeer = seeds.IsFromJoin
             || await seeds.NamesAnyAsync(ClusterInfoFile.PeersAfterMove(data.Saved, self), ResolveAsync);
@@ -98,12 +86,7 @@ internal sealed class ServerStart(NodeConsole output, CancellationToken cancella
     {
         var (settings, step) = (request.Settings, StartDecision.Of(request.Facts()).Step);
         var contacts = seeds.Others;
-        if (request.Data.Journal == JournalState.Empty)
-        {
-            _hold?.Dispose();
-        }
-
-        if (!settings.InheritsSettings && step is not (StartStep.FromList or StartStep.Restart or StartStep.Refuse))
+        if (!settings.InheritsSettings && step != StartStep.Restart && !contacts.IsEmpty)
         {
             RequireOwnTls(settings, request.Terms);
         }

@@ -159,11 +159,6 @@ internal static class SettingsLoader
             SettingsCheck.CheckOption("journal", "--journal", journal);
         }
 
-        if (overrides.Bootstrap is { } bootstrap)
-        {
-            SettingsCheck.CheckOption("bootstrap", "--bootstrap", bootstrap);
-        }
-
         if (overrides.Data is { Length: 0 })
         {
             throw new ConfigurationException("--data needs the name of a directory");
@@ -238,7 +233,6 @@ internal static class SettingsLoader
         (string, string?)[] options =
         [
             ("algorithm", overrides.Algorithm), ("journal", overrides.Journal), ("data", overrides.Data),
-            ("bootstrap", overrides.Bootstrap),
             (StartSettings.OriginalIsGoneKey, overrides.IsOriginalGone ? "on" : null),
             ("tls.authority", overrides.Authority), ("tls.certificate", overrides.Certificate),
             ("tls.key", overrides.Key ?? (overrides.Certificate is null ? null : "")),

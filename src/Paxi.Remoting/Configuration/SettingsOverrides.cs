@@ -14,9 +14,6 @@ public sealed record SettingsOverrides
     /// <summary><c>--journal disk|memory</c>, as written.</summary>
     public string? Journal { get; init; }
 
-    /// <summary><c>--bootstrap on|off</c>, as written.</summary>
-    public string? Bootstrap { get; init; }
-
     /// <summary><c>--data DIR</c></summary>
     public string? Data { get; init; }
 

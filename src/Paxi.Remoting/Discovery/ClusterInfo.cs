@@ -55,10 +55,13 @@ internal sealed partial record ClusterInfo(
     public bool HasJoined { get; init; }
 
     /// <summary>
-    /// Null unless the sender has no data and may bootstrap a cluster through its seed nodes. It then lists the voters
-    /// of that cluster, or none while the sender has not found all of them.
+    /// Null unless the sender has no data and follows seed nodes. It then lists the founders of a new cluster, or none
+    /// while the sender has not found all of them.
     /// </summary>
     public ImmutableArray<ReplicaId>? InitialVoters { get; init; }
+
+    /// <summary>Why the sender has not started its replica, in one line; null once it has.</summary>
+    public string? Waiting { get; init; }
 
     /// <summary>
     /// The nodes that have recently sent an <see cref="IdClaim"/> for <see cref="From"/>. Null on disk, and if the
@@ -68,6 +71,7 @@ internal sealed partial record ClusterInfo(
 
     public bool Serves(AdminOperation operation) => ServesAdmin || operation switch
     {
+        AdminOperation.Bootstrap => true,
         AdminOperation.Backup => ServesBackups,
         AdminOperation.ReadStatus or AdminOperation.ReadEpoch or AdminOperation.RaiseFloors => ServesRestores,
         _ => false,
@@ -114,6 +118,11 @@ internal sealed partial record ClusterInfo(
             if (InitialVoters is { } initial)
             {
                 WriteIds(json, "initial_voters", initial);
+            }
+
+            if (Waiting is not null)
+            {
+                json.WriteString("waiting", Waiting);
             }
 
             if (ServesBackups)
@@ -204,6 +213,7 @@ internal sealed partial record ClusterInfo(
                     ? new(Keys(sources, "own"), Keys(sources, "deleted"), Keys(sources, "untraced"))
                     : null,
                 InitialVoters = number == 0 && root.TryGetProperty("initial_voters", out var ids) ? Ids(ids) : null,
+                Waiting = root.TryGetProperty("waiting", out var waiting) ? Text(waiting) : null,
                 IdClaims = root.TryGetProperty("id_claims", out var claims) ? Nodes(claims) : null,
                 ServesAdmin = root.TryGetProperty("serves_admin", out var serves) && serves.GetBoolean(),
                 ServesBackups = root.TryGetProperty("serves_backups", out var backups) && backups.GetBoolean(),

@@ -24,6 +24,9 @@ internal enum AdminOperation : byte
     ReadOwner = 12,
     ReadLoss = 13,
     RemoveLostZone = 14,
+
+    /// <summary>Servers with a REST port offer this operation too.</summary>
+    Bootstrap = 15,
 }
 
 /// <summary>How an <see cref="AdminOperation"/> ended. The numbers are part of the format.</summary>
@@ -117,7 +120,7 @@ internal static class AdminWire
     /// <summary>Whether <c>epochs.changes</c> applies to it.</summary>
     public static bool IsRestricted(AdminOperation operation) => operation is AdminOperation.ChangeMembers
         or AdminOperation.FinishUpgrade or AdminOperation.ChangeQuota or AdminOperation.TransferLeadership
-        or AdminOperation.ChangePlacement or AdminOperation.RemoveLostZone;
+        or AdminOperation.ChangePlacement or AdminOperation.RemoveLostZone or AdminOperation.Bootstrap;
 
     public static byte[] Failure(AdminOutcome outcome, string reason) =>
         [(byte)outcome, .. Encoding.UTF8.GetBytes(reason)];

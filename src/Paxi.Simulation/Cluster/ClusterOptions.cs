@@ -36,6 +36,9 @@ public sealed record ClusterOptions
     /// </summary>
     public bool IsNew { get; init; }
 
+    /// <summary>Whether new replicas wait for a request to create their cluster, as servers do.</summary>
+    internal bool AwaitsBootstrap { get; init; }
+
     /// <summary>
     /// Whether the first epoch on the disks has level 0, as in a cluster whose upgrade is not finished. It has no
     /// effect with <see cref="IsNew"/>.

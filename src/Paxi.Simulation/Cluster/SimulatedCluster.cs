@@ -798,6 +798,7 @@ public sealed class SimulatedCluster : IDisposable
     {
         Self = node.Id,
         Joins = Joining.Contains(node.Id),
+        HowToBootstrap = _options.AwaitsBootstrap ? "send a request" : null,
         SendsKeepalives = SendsKeepalives,
         SupportedLevel = NotUpgraded.Contains(node.Id) ? 0 : SupportedLevel,
         Address = Addresses.TryGetValue(node.Id, out var address) ? address : null,

@@ -7,7 +7,6 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
-using Paxi.Node.Tests.Samples;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 using Xunit;
@@ -53,9 +52,8 @@ public sealed class NodeFileTests : ConfigurationFiles
     [InlineData("paxi.id = none", "paxi.id is missing")]
     [InlineData("paxi.id = 1", "it must be ZONE.NODE")]
     [InlineData("paxi.join-with = [4]", "it must be a list of IDs")]
-    [InlineData("paxi.initial-voters = seeds", "auto, seed-nodes, or a list")]
-    [InlineData("paxi.initial-voters = [1.1]", "at least two different IDs")]
-    [InlineData("paxi.initial-voters = [1.1, 1.1]", "at least two different IDs")]
+    [InlineData("paxi.initial-voters = auto", "seed-nodes, which is the default, or a list")]
+    [InlineData("paxi.initial-voters = [1.1, 1.1]", "a list of different IDs")]
     [InlineData("paxi.http-address = 8080", "it must be http://HOST:PORT")]
     [InlineData($"{Listed}paxi.http-address = \"http://a:2\"", "paxi.http-address is a section")]
     [InlineData($"{Tcp}.port = 0", "set a fixed port")]
@@ -97,36 +95,9 @@ public sealed class NodeFileTests : ConfigurationFiles
         Assert.Equal(StartStep.Restart, await DecideAsync(file, saved: null, new Epoch(1, [s_self])));
     }
 
-    [Theory]
-    [InlineData($"{Self} {Other}", null, nameof(StartStep.Join))]
-    [InlineData($"{Self} {Other}", "off", nameof(StartStep.Join))]
-    [InlineData($"{Self} {Other}", "on", nameof(StartStep.BootstrapAlone))]
-    [InlineData(Other, "on", nameof(StartStep.Join))]
-    public async Task A_listed_node_with_another_seed_bootstraps_only_on_request(
-        string seeds, string? bootstrap, string step) =>
-        Assert.Equal(step, $"{await DecideAsync(Listed + Seeds(seeds), saved: null, stored: null, bootstrap)}");
-
     [Fact]
     public void A_client_needs_no_id() => Assert.True(SettingsLoader
         .Load(Write("node.hocon", $"{Node}paxi.id = none"), SettingsOverrides.None, anySystem: true).IsNodeFile);
-
-    [Theory]
-    [InlineData("initial-voters = seed-nodes", true)]
-    [InlineData("initial-voters = [1.1, 2.1]", true)]
-    [InlineData("quorum { q1 = 2, q2 = 2 }", true)]
-    [InlineData("algorithm = wpaxos, grid.fz = 1", true)]
-    [InlineData("algorithm = wpaxos, grid.fn = 1", true)]
-    [InlineData("algorithm = wpaxos, placement = [{ prefix = a, zones = [1, 2] }]", true)]
-    [InlineData("algorithm = wpaxos, placement = [{ prefix = a, zones = [2] }]", false)]
-    [InlineData("algorithm = wpaxos, read = leader", false)]
-    [InlineData("grid.fz = 1", false)]
-    public async Task Seed_nodes_bootstrap_together_if_the_file_needs_several_voters(string keys, bool isTogether)
-    {
-        Assert.Equal(isTogether ? StartStep.BootstrapTogether : StartStep.Join, await StepAsync($"{Other} {Self}"));
-        Assert.Equal(isTogether ? StartStep.Refuse : StartStep.BootstrapAlone, await StepAsync(Self));
-
-        Task<StartStep> StepAsync(string seeds) => DecideAsync($"{Node}paxi {{ {keys} }}\n{Seeds(seeds)}", null, null);
-    }
 
     [Fact]
     public void A_list_of_replicas_also_follows_join_with()
@@ -142,7 +113,7 @@ public sealed class NodeFileTests : ConfigurationFiles
     [InlineData($"{Other} {Self}", 2)]
     public async Task Nodes_that_bootstrapped_together_restart_alike(string seeds, ushort foundersZone)
     {
-        var file = $"{Node}paxi.initial-voters = seed-nodes\n{Seeds(seeds)}";
+        var file = $"{Node}{Seeds(seeds)}";
         var both = new Epoch(1, [s_self, s_other]);
         var saved = new ClusterInfo(
             s_self, new(foundersZone, 1), 7, both, Load(file).Replicas, SharedSettings.Of(Load(file), "x"));
@@ -155,24 +126,21 @@ public sealed class NodeFileTests : ConfigurationFiles
         Assert.Null(await SeedList.ReadAsync(Load($"paxi {{\n{Three}\n}}\n{Seeds(Other)}"), ResolveAsync));
 
     [Theory]
-    [InlineData(Node, Self, nameof(StartStep.BootstrapAlone))]
-    [InlineData(Node, $"paxi@localhost:1 {Other}", nameof(StartStep.BootstrapAlone))]
-    [InlineData(Node, $"{Other} {Self}", nameof(StartStep.Join))]
-    [InlineData(Node, "paxi@several:1", nameof(StartStep.Join))]
-    [InlineData(Node, "paxi@unknown:1", nameof(StartStep.Join))]
-    [InlineData($"{Node}paxi.bootstrap = off\n", $"{Self} {Other}", nameof(StartStep.Join))]
-    [InlineData($"{Node}paxi.bootstrap = off\n", Self, nameof(StartStep.FromList))]
-    [InlineData(Listed, Other, nameof(StartStep.Join))]
-    [InlineData(Listed, "paxi@localhost:1", nameof(StartStep.FromList))]
-    [InlineData($"{Listed}{Tcp} {{ hostname = 0.0.0.0, port = 2 }}\n", Other, nameof(StartStep.FromList))]
-    [InlineData($"{Listed}{Tcp}.hostname = 0.0.0.0\n", "paxi@0.0.0.0:1", nameof(StartStep.FromList))]
-    [InlineData($"{Node}{Tcp} {{ hostname = 0.0.0.0, public-hostname = a }}\n", Self, nameof(StartStep.Join))]
-    public async Task Only_the_first_seed_node_may_bootstrap(string file, string seeds, string step) =>
-        Assert.Equal(step, $"{await DecideAsync(file + Seeds(seeds), saved: null, stored: null)}");
+    [InlineData(Node, Self, true)]
+    [InlineData(Node, $"paxi@localhost:1 {Other}", true)]
+    [InlineData(Node, $"{Other} {Self}", false)]
+    [InlineData(Node, "paxi@several:1", false)]
+    [InlineData(Node, "paxi@unknown:1", false)]
+    [InlineData(Listed, Other, false)]
+    [InlineData(Listed, "paxi@localhost:1", true)]
+    [InlineData($"{Listed}{Tcp} {{ hostname = 0.0.0.0, port = 2 }}\n", Other, true)]
+    [InlineData($"{Listed}{Tcp}.hostname = 0.0.0.0\n", "paxi@0.0.0.0:1", true)]
+    [InlineData($"{Node}{Tcp} {{ hostname = 0.0.0.0, public-hostname = a }}\n", Self, false)]
+    public async Task A_node_recognizes_itself_as_the_first_seed_node(string file, string seeds, bool isFirst) =>
+        Assert.Equal(isFirst, (await SeedList.ReadAsync(Load(file + Seeds(seeds)), ResolveAsync))!.IsFirst);
 
     [Theory]
     [InlineData(Node, Self)]
-    [InlineData(Node, Other)]
     [InlineData(Listed, Other)]
     public async Task A_node_with_data_restarts_the_way_it_first_started(string node, string seeds)
     {
@@ -200,16 +168,6 @@ public sealed class NodeFileTests : ConfigurationFiles
             .Count());
 
     [Fact]
-    public async Task Of_the_sample_files_only_the_seed_bootstraps()
-    {
-        foreach (var file in System.IO.Directory.GetFiles(Path.Combine(ReadmeTests.Root(), "hocon", "nodes")))
-        {
-            var expected = Path.GetFileName(file) == "seed.hocon" ? StartStep.BootstrapAlone : StartStep.Join;
-            Assert.Equal(expected, await DecideAsync(await File.ReadAllTextAsync(file), saved: null, stored: null));
-        }
-    }
-
-    [Fact]
     public void An_emptied_directory_is_not_claimed_before_the_protocol_is_known()
     {
         var own = System.IO.Directory.CreateDirectory(Path.Combine(Directory, $"{s_self}"));
@@ -234,9 +192,9 @@ public sealed class NodeFileTests : ConfigurationFiles
         _ => throw new SocketException((int)SocketError.HostNotFound),
     });
 
-    private async Task<StartStep> DecideAsync(string file, ClusterInfo? saved, Epoch? stored, string? bootstrap = null)
+    private async Task<StartStep> DecideAsync(string file, ClusterInfo? saved, Epoch? stored)
     {
-        var settings = Load(file, new SettingsOverrides { Bootstrap = bootstrap });
+        var settings = Load(file);
         var journal = stored switch
         {
             null => JournalState.Empty,

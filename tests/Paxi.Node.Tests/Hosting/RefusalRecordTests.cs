@@ -28,15 +28,11 @@ public sealed class RefusalRecordTests : IDisposable
     }
 
     [Fact]
-    public void A_caller_is_stored_in_format_1_until_the_node_joins()
+    public void A_stored_caller_refuses_no_start()
     {
-        new RefusalRecord(Path).SetCaller("replica 3.1", Assert.Fail);
+        File.WriteAllText(Path, Called);
 
-        var record = new RefusalRecord(Path);
-        Assert.Equal(Called, File.ReadAllText(Path));
-        Assert.Equal((false, "replica 3.1"), (record.IsTaken, record.Caller));
-        record.ClearCaller(Assert.Fail);
-        Assert.False(File.Exists(Path));
+        Assert.False(new RefusalRecord(Path).IsTaken);
     }
 
     [Theory]
@@ -46,8 +42,6 @@ public sealed class RefusalRecordTests : IDisposable
     public void Any_other_file_refuses_the_start_until_it_is_deleted(string text)
     {
         File.WriteAllText(Path, text);
-
-        new RefusalRecord(Path).ClearCaller(Assert.Fail);
 
         Assert.True(new RefusalRecord(Path).IsTaken);
     }

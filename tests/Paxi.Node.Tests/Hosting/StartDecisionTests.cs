@@ -20,9 +20,8 @@ public sealed class StartDecisionTests
         from isFirst in s_both
         from hasOthers in s_both
         from joins in s_both
-        from needsSeveral in s_both
+        from namesProtocol in s_both
         from removes in s_both
-        from bootstrap in Enum.GetValues<BootstrapPermission>()
         from journal in Enum.GetValues<JournalState>()
         from saved in Enum.GetValues<SavedSettings>()
         where isFirst || hasOthers
@@ -33,8 +32,7 @@ public sealed class StartDecisionTests
             IsFirstSeed = isFirst,
             HasOtherSeeds = hasOthers,
             IsJoinRequested = joins,
-            NeedsSeveralVoters = needsSeveral,
-            Bootstrap = bootstrap,
+            NamesProtocol = namesProtocol,
             RemovesUnreachable = removes,
             Journal = journal,
             Saved = saved,
@@ -46,19 +44,13 @@ public sealed class StartDecisionTests
         static decision => decision.Step is StartStep.Restart or StartStep.RestartInheriting);
 
     [Fact]
-    public void An_empty_node_that_needs_several_voters_never_starts_alone() => Check(
-        static facts => facts is { Journal: JournalState.Empty, NeedsSeveralVoters: true },
-        static decision => decision.Step is StartStep.Join or StartStep.BootstrapTogether or StartStep.Refuse);
+    public void An_empty_node_looks_for_a_cluster_first() => Check(
+        static facts => facts.Journal == JournalState.Empty,
+        static decision => decision.Step is StartStep.Join or StartStep.JoinOrFindFounders);
 
     [Fact]
-    public void Only_the_first_seed_node_starts_alone() => Check(
-        static facts => facts is { Journal: JournalState.Empty, IsFirstSeed: false, ListsItself: false },
-        static decision => decision.Step is StartStep.Join or StartStep.BootstrapTogether);
-
-    [Fact]
-    public void A_node_that_must_join_offers_no_bootstrap() => Check(
-        static facts => facts is { IsJoinRequested: true } or { Bootstrap: BootstrapPermission.Forbidden },
-        static decision => decision.Step is not (StartStep.BootstrapAlone or StartStep.BootstrapTogether));
+    public void A_node_that_must_join_is_no_founder() => Check(
+        static facts => facts.IsJoinRequested, static decision => decision.Step != StartStep.JoinOrFindFounders);
 
     [Fact]
     public void A_restart_does_not_undo_a_removal() => Check(
@@ -68,9 +60,7 @@ public sealed class StartDecisionTests
 
     [Fact]
     public void A_member_that_may_have_been_removed_for_being_down_asks_again() => Check(
-        static facts => facts.RemovesUnreachable
-            && facts is { Saved: SavedSettings.Joined } or { ListsItself: false } or { NeedsSeveralVoters: true }
-            && facts.Journal is JournalState.Voter or JournalState.Removed,
+        static facts => facts is { RemovesUnreachable: true, Journal: JournalState.Voter or JournalState.Removed },
         static decision => decision.AsksForVote);
 
     [Fact]
@@ -80,15 +70,14 @@ public sealed class StartDecisionTests
         static decision => decision.AsksForVote);
 
     [Fact]
-    public void A_new_address_is_a_move_unless_a_list_gives_it() => Check(
-        static facts => facts is { Journal: not JournalState.Empty, ListsItself: false },
+    public void A_new_address_is_a_move() => Check(
+        static facts => facts.Journal != JournalState.Empty,
         static decision => decision.AnnouncesMove);
 
     [Fact]
     public void An_application_gets_no_step_of_a_server() => Check(
         static facts => !facts.IsServer,
-        static decision =>
-            decision.Step is not (StartStep.FromList or StartStep.RestartInheriting or StartStep.Refuse));
+        static decision => decision.Step != StartStep.RestartInheriting);
 
     [Theory]
     [InlineData("out joining", true, true)]

@@ -58,8 +58,6 @@ public sealed class StartPlannerTests : ConfigurationFiles
     {
         private static readonly Task<SearchResult> s_found = Task.FromResult(new SearchResult(s_cluster, "the peer"));
 
-        public int ListeningRounds => 0;
-
         public Task<SeedAnswer[]> AskAsync(CancellationToken cancellation) =>
             Task.FromResult<SeedAnswer[]>([SeedAnswer.Of(At(2), s_cluster)]);
 
@@ -71,11 +69,7 @@ public sealed class StartPlannerTests : ConfigurationFiles
         public Task<SeedAnswer> ProbeAsync(Address node, IdClaim? claim, CancellationToken cancellation) =>
             Task.FromResult(new SeedAnswer(node, SeedState.Listening));
 
-        public string? FindCaller(IReadOnlyCollection<ReplicaAddress> expected) => null;
-
-        public void Publish(ClusterInfo? own)
-        {
-        }
+        public Task PublishAsync(ClusterInfo own) => Task.CompletedTask;
 
         public Task EndSearchAsync() => Task.CompletedTask;
     }

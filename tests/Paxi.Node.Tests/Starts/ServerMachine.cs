@@ -38,7 +38,7 @@ internal sealed class ServerMachine(ReplicaId id, string data) : Machine(id, dat
 
     protected override Task Launch(Setup setup, RecordingConsole log)
     {
-        var overrides = new SettingsOverrides { Data = Data, Bootstrap = setup.RequestsBootstrap ? "on" : null };
+        var overrides = new SettingsOverrides { Data = Data };
         var settings = PaxiSettings.Parse("node.hocon", FileOf(setup), overrides);
         var join = setup.JoinsThrough is { } member ? AddressOf(member) : null;
         var source = new CancellationTokenSource();

@@ -3,44 +3,43 @@ using Paxi.Actors.Epochs.State;
 
 namespace Paxi.Actors.Epochs.Bootstrap;
 
-/// <summary>Decides when new replicas, whose journals have no epoch, may bootstrap a cluster together.</summary>
+// Creating a cluster.
+//
+// A replica with an empty journal cannot know whether it is new or has lost its data, so it never proposes the first
+// epoch by itself. It does so when it receives a BootstrapRequest, and all configured voters (the founders) have
+// reported an empty journal. The request is not stored, so no later start can act on it.
+//
+// Paxos decides the first epoch like any other, except that both phases need every founder. Majorities would not be
+// enough, because a founder that loses its disk forgets its vote, and then looks like one that has never voted. With
+// all founders, a decided epoch has a vote on every disk. While one of those disks survives, any later attempt either
+// finds that vote and completes the same epoch, or gets no promise because that founder is already in the cluster.
+// So concurrent, interrupted and repeated requests create one cluster. BootstrapTests simulates these cases.
+
+/// <summary>Decides when a replica whose journal has no epoch may propose the first one, or vote for it.</summary>
 internal sealed class ClusterBootstrap(
     IEpochHost host, IEpochState state, EpochOptions options, LocalJournal journal, EpochPeers peers,
     MemberJournals journals, EpochHeartbeats heartbeats, RoleControl roles)
 {
-    /// <summary>
-    /// A majority waits this many heartbeat intervals for the other voters. Admitting one later costs an epoch.
-    /// </summary>
-    private const int TimeoutIntervals = 10;
+    /// <summary>Replicas that start together, or beside a running cluster, need no warning for this long.</summary>
+    private const int QuietIntervals = 10;
 
     private TimeSpan _startedAt;
 
-    /// <summary>When a peer last reported that it takes part in an epoch.</summary>
-    private TimeSpan? _clusterSeenAt;
+    /// <summary>Whether a request has found all founders present. The proposal is then repeated until it ends.</summary>
+    private bool _isRequested;
 
-    /// <summary>
-    /// Whether this replica, while it is new, may vote for a first epoch. Otherwise it might contradict a vote that it
-    /// cast with a journal that is lost.
-    /// </summary>
-    public bool MayVote => IsCandidate && options.MayBootstrap && IsReady(NewVoters());
+    /// <summary>Whether this replica is a founder that knows of no cluster.</summary>
+    public bool MayVote => state.FirstStart is { Founds: true } && state.Past is null && journal.IsDurable;
 
-    private bool IsCandidate => state.FirstStart is { Founds: true } && state.Past is null;
+    private IEnumerable<ReplicaId> Missing => state.Current.Voters.Where(
+        voter => voter != state.Self && (journals.JournalOf(voter) == 0 || peers.NumberOf(voter) != 0));
 
-    private TimeSpan Timeout => TimeoutIntervals * options.BeatInterval;
-
-    private bool HasTimedOut => host.Now - _startedAt >= Timeout;
-
-    private bool SeesCluster => host.Now - _clusterSeenAt < Timeout;
+    /// <summary>Why an empty replica does not serve, and what the operator can do.</summary>
+    public static string Advice(ReplicaId self, string howToBootstrap) =>
+        $"{self} has no data, and waits for a cluster. If it had data, check that its volume is mounted. "
+        + $"To create a new cluster, start all initial voters, and {howToBootstrap} once";
 
     public void Start() => _startedAt = host.Now;
-
-    public void OnHeartbeat(EpochBeat heartbeat)
-    {
-        if (heartbeat.Number > 0)
-        {
-            _clusterSeenAt = host.Now;
-        }
-    }
 
     /// <summary>Answers at once: the peer may have missed the last heartbeat, and both wait for each other.</summary>
     public void OnFirstContact(ReplicaId peer)
@@ -51,65 +50,87 @@ internal sealed class ClusterBootstrap(
         }
     }
 
-    /// <summary>Checks whether it is time to bootstrap. After the timeout, it reports why the replica waits.</summary>
-    /// <returns>The voter that should propose first; null if it is not time.</returns>
+    /// <summary>Call <see cref="EpochPlanner.Advance"/> afterwards, which begins the proposal.</summary>
+    public BootstrapAnswer OnRequest()
+    {
+        if (!state.IsNew)
+        {
+            // The caller may stop the replicas as soon as it has the answer.
+            return state.Durable is { } stored
+                ? BootstrapAnswer.Exists(stored.Identity?.Id ?? 0, stored)
+                : new(BootstrapState.Waiting, $"{state.Self} is storing the first epoch");
+        }
+
+        if ((state.Past ?? state.Held) is { } known)
+        {
+            return BootstrapAnswer.Exists(known.Identity?.Id ?? 0, known) with { IsOutside = true };
+        }
+
+        if (state.FirstStart is not { Founds: true })
+        {
+            return new(BootstrapState.Waiting, $"{state.Self} was started to join a cluster, so it creates none");
+        }
+
+        if (!journal.IsDurable)
+        {
+            return new(BootstrapState.Waiting, $"{state.Self} is creating its journal");
+        }
+
+        if (Missing.Any())
+        {
+            return new(BootstrapState.Waiting, ExplainMissing());
+        }
+
+        _isRequested = true;
+        return new(BootstrapState.Proposed, $"not all of {string.Join(", ", state.Current.Voters)} have voted for the "
+            + "new cluster; each must keep running, and none may have been started to join a cluster");
+    }
+
+    /// <summary>Checks whether the first epoch should be proposed. Otherwise it reports why the replica waits.</summary>
+    /// <returns>The voter that should propose first; null if none should.</returns>
     public ReplicaId? Check()
     {
-        if (!journal.IsDurable || !IsCandidate || !state.IsVoter)
+        if (!MayVote)
         {
             return null;
         }
 
-        var present = NewVoters();
-        if (options.MayBootstrap && IsReady(present))
+        var isAutomatic = options.HowToBootstrap is null;
+        if (Missing.Any())
         {
-            return present[0];
+            // The caller repeats its request if it still waits.
+            _isRequested = false;
+        }
+        else if (_isRequested || isAutomatic)
+        {
+            return _isRequested ? state.Self : state.Current.Voters[0];
         }
 
-        if (!SeesCluster && HasTimedOut)
+        if (host.Now - _startedAt >= QuietIntervals * options.BeatInterval)
         {
-            roles.Deny(ExplainWait(present));
+            roles.Deny(isAutomatic
+                ? $"{state.Self} is starting for the first time, and {ExplainMissing()}"
+                : Advice(state.Self, options.HowToBootstrap!));
         }
 
         return null;
     }
 
-    /// <summary>
-    /// The first epoch; null if a cluster exists or too few voters are present. Only the voters whose journals it lists
-    /// can decide the next epoch.
-    /// </summary>
+    /// <summary>The first epoch; null if a cluster exists or a founder is missing.</summary>
     public Epoch? FirstEpoch()
     {
-        var (present, voters) = (NewVoters(), state.Current.Voters);
-        return state.Past is not null || 2 * present.Length <= voters.Length
+        var voters = state.Current.Voters;
+        return !MayVote || Missing.Any()
             ? null
             : new Epoch(1, voters)
             {
-                Identity = journals.NewCluster(since: 1, present),
+                Identity = journals.NewCluster(since: 1, voters),
                 Placement = state.Current.Placement,
-                Level = present.Min(voter => journals.LevelOf(voter, _startedAt) ?? 0),
+                Level = voters.Min(voter => journals.LevelOf(voter, _startedAt) ?? 0),
             };
     }
 
-    /// <summary>
-    /// Either all voters are present, or a majority is and a voter with existing state has had time to report it.
-    /// </summary>
-    private bool IsReady(ReplicaId[] present) => !SeesCluster
-        && (present.Length == state.Current.Voters.Length
-            || (2 * present.Length > state.Current.Voters.Length && HasTimedOut));
-
-    /// <summary>The configured voters that are present and new, in the order of their IDs.</summary>
-    private ReplicaId[] NewVoters() =>
-    [
-        .. state.Current.Voters.Where(
-            voter => voter == state.Self || (journals.JournalOf(voter) != 0 && peers.NumberOf(voter) == 0)),
-    ];
-
-    private string ExplainWait(ReplicaId[] present) => options.MayBootstrap
-        ? $"{state.Self} is starting for the first time and waits for more of the other voters: "
-            + $"{string.Join(", ", present)} of {string.Join(", ", state.Current.Voters)} "
-            + $"{(present.Length == 1 ? "is" : "are")} present"
-        : $"{state.Self} has an empty journal and paxi.bootstrap = off, so it waits for an existing cluster. "
-            + "If it had data, check that its volume is mounted. "
-            + "For the first start of a new cluster, start the voters with --bootstrap on.";
+    private string ExplainMissing() =>
+        $"a new cluster needs all of {string.Join(", ", state.Current.Voters)}, running and empty, "
+        + $"but {state.Self} has no such report from {string.Join(", ", Missing)}";
 }

@@ -25,11 +25,11 @@ internal sealed class LostJournalReport(
         {
             return $"all other voters have lost theirs too, so none is left to give it a vote. "
                 + $"To bootstrap a new cluster without the old data, {FreshStart}"
-                + (options.MayBootstrap ? "" : " with --bootstrap on");
+                + (options.HowToBootstrap is { } how ? $". Then {how}" : "");
         }
 
         // The voters that are left may still be a quorum of the protocol, and serve. So this names neither a lossy
-        // backup nor the option that permits a bootstrap.
+        // backup nor the command that creates a cluster.
         if (2 * left.Length <= past.Voters.Length)
         {
             return $"of its voters only {string.Join(", ", left)} {(left.Length == 1 ? "is" : "are")} left, "

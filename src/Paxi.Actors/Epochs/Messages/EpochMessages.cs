@@ -78,8 +78,8 @@ namespace Paxi.Actors.Epochs;
 // serves no requests (Startup.cs, and the phase AwaitingVote). It sends heartbeats with the epoch number 0 until one of
 // these cases applies:
 //
-//   a majority of the configured voters is new   They wait briefly for the others, and decide epoch 1. A replica that
-//                                                has learned of an existing cluster does not take part.
+//   all configured voters are new                They decide epoch 1 when one of them is told to (ClusterBootstrap.cs).
+//                                                A replica that has learned of an existing cluster does not take part.
 //   it learns an epoch in which it has no vote   It starts as a non-voter, and catches up.
 //   ... in which it votes with this journal      It starts.
 //   ... in which it is a voter without journal   It has never voted. The voters decide an epoch that lists its journal.

@@ -22,8 +22,8 @@ public sealed record EpochOptions
     /// <summary>The timeout after which an incomplete membership change is rolled back.</summary>
     public TimeSpan ChangeTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whether a replica with an empty journal may bootstrap a cluster with other empty replicas.</summary>
-    internal bool MayBootstrap { get; init; } = true;
+    /// <inheritdoc cref="Replicas.ReplicaStart.HowToBootstrap"/>
+    internal string? HowToBootstrap { get; init; }
 
     /// <summary>The highest <see cref="Epoch.Level"/> that this replica supports; 0 if its protocol has none.</summary>
     internal int SupportedLevel { get; init; }
@@ -95,7 +95,6 @@ public sealed record EpochOptions
             BeatInterval = paxi.GetTimeSpan("epochs.beat-interval"),
             RetransmitInterval = paxi.GetTimeSpan("retransmit-interval"),
             ChangeTimeout = paxi.GetTimeSpan("epochs.change-timeout"),
-            MayBootstrap = paxi.GetBoolean("bootstrap", true),
             TakesRequests = MemberChanges.Read(paxi) != MemberChangeAccess.Off,
             RemovesUnreachable = paxi.GetBoolean("epochs.remove-unreachable"),
             UnreachableAfter = paxi.GetTimeSpan("epochs.unreachable-after"),

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Epochs.State;
+using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Epochs.Synod;
 
@@ -33,7 +34,10 @@ internal sealed class EpochProposer(
         }
 
         _highest = Ballot.Max(_highest, acceptor.Vote.Promised).Next(state.Self);
-        _proposal = new EpochProposal(_highest, wanted, state.Majority);
+
+        // ClusterBootstrap.cs explains why the first epoch needs every voter.
+        var quorums = state.IsNew ? QuorumSystem.All(state.Current.Voters) : state.Majority;
+        _proposal = new EpochProposal(_highest, wanted, quorums);
         host.Send(state.Current.Members, new EpochPrepare(state.Self, wanted.Number, _highest));
 
         // The jitter separates dueling proposers, and the doubling gives answers over slow links time to arrive.

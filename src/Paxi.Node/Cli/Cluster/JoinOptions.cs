@@ -50,7 +50,7 @@ internal sealed class JoinOptions
     [
         "--id 1.hostname derives the node number from the end of the host name: paxi-0 is 1.1, and paxi-1 is 1.2.",
         "A file needs only paxi.id, the hostname and port in akka.remote.dot-netty.tcp, and akka.cluster.seed-nodes. "
-        + $"With {StartSettings.Together}, the seed nodes bootstrap the cluster together, and the other nodes join it.",
+        + "Starting a replica creates no cluster. paxi bootstrap creates one of the seed nodes, and others join it.",
         "To join without a file: paxi server --id 4.1 --join 10.0.0.1:8080 --address 10.0.0.4:4141",
         "The replica then gets its configuration from the cluster and ignores cluster.hocon. "
         + "Settings in a --config file override that configuration. "

@@ -18,7 +18,7 @@ internal static class RunSubcommands
     private const string WithoutFile = "wpaxos";
 
     public static IEnumerable<Subcommand> Create(CliContext context) =>
-        [Up(context), Server(context), InitSubcommand.Create(context)];
+        [Up(context), Server(context), BootstrapSubcommand.Create(context), InitSubcommand.Create(context)];
 
     public static Option<string?> Algorithm(string help) =>
         Inputs.Choice("--algorithm", "A", $"{help}: {Inputs.OneOf(AlgorithmNames)}", AlgorithmNames);
@@ -126,9 +126,6 @@ internal static class RunSubcommands
             "where to keep the journal: disk or memory; with memory, all data is lost when the process "
             + "exits",
             "disk", "memory");
-        private readonly Option<string?> _bootstrap = Inputs.Choice(
-            "--bootstrap", "on|off", "whether empty replicas may bootstrap a new cluster (default: on)", "on", "off");
-
         private readonly Option<string?> _data = Inputs.Word(
             "--data", "DIR", "the directory for the journals (default: data)");
 
@@ -139,7 +136,7 @@ internal static class RunSubcommands
         public void AddTo(Subcommand subcommand, params Option[] own)
         {
             Option[] options =
-                [Config, _protocol.Algorithm, _protocol.File, .. own, _journal, _data, _bootstrap, .. Log.All];
+                [Config, _protocol.Algorithm, _protocol.File, .. own, _journal, _data, .. Log.All];
             foreach (var option in options)
             {
                 subcommand.Add(option);
@@ -151,7 +148,6 @@ internal static class RunSubcommands
             Algorithm = _protocol.Read(parsed),
             Journal = parsed.GetValue(_journal),
             Data = parsed.GetValue(_data),
-            Bootstrap = parsed.GetValue(_bootstrap),
         };
     }
 }

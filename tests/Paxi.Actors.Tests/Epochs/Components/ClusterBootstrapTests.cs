@@ -5,50 +5,45 @@ namespace Paxi.Actors.Tests.Epochs.Components;
 
 public sealed class ClusterBootstrapTests : EpochComponentSpec
 {
-    [Fact]
-    public void A_cluster_is_bootstrapped_at_once_when_all_voters_are_present()
-    {
-        StartNew();
-        HearNew(B);
-        Assert.Null(Parts.Bootstrap.Check());
-        Assert.False(Parts.Bootstrap.MayVote);
-
-        HearNew(C);
-        Assert.Equal(A, Parts.Bootstrap.Check());
-        Assert.True(Parts.Bootstrap.MayVote);
-    }
+    private static readonly EpochOptions s_onRequest = new() { HowToBootstrap = "ask" };
 
     [Fact]
-    public void A_majority_bootstraps_after_the_timeout_and_lists_only_its_own_journals()
+    public void Replicas_with_nothing_to_lose_bootstrap_when_all_are_present()
     {
         StartNew();
         HearNew(B);
         Host.Pass(5);
+        Assert.Null(Parts.Bootstrap.Check());
+
+        HearNew(C);
         Assert.Equal(A, Parts.Bootstrap.Check());
-        Assert.Equal([A, B], Parts.Bootstrap.FirstEpoch()!.Identity!.Journals.Keys);
+        Assert.Equal([A, B, C], Parts.Bootstrap.FirstEpoch()!.Identity!.Journals.Keys);
     }
 
     [Fact]
     public void A_peer_that_takes_part_in_an_epoch_prevents_the_bootstrap()
     {
-        StartNew();
+        StartNew(s_onRequest);
         HearNew(B);
-        Host.Pass(5);
         Hear(C);
+
+        Assert.Equal(BootstrapState.Waiting, Parts.Bootstrap.OnRequest().State);
         Assert.Null(Parts.Bootstrap.Check());
-        Assert.False(Parts.Bootstrap.MayVote);
     }
 
     [Fact]
-    public void With_bootstrap_off_the_replica_reports_once_why_it_waits()
+    public void A_replica_reports_once_why_it_waits_and_proposes_on_request()
     {
-        StartNew(new EpochOptions { MayBootstrap = false });
+        StartNew(s_onRequest);
         HearNew(B);
         HearNew(C);
         Host.Pass(5);
         Assert.Null(Parts.Bootstrap.Check());
         Assert.Null(Parts.Bootstrap.Check());
         Assert.Single(Host.ToReplica);
-        Assert.Contains("paxi.bootstrap = off", LastDenial());
+        Assert.EndsWith("and ask once", LastDenial());
+
+        Assert.Equal(BootstrapState.Proposed, Parts.Bootstrap.OnRequest().State);
+        Assert.Equal(A, Parts.Bootstrap.Check());
     }
 }

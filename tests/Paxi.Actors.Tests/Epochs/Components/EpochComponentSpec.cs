@@ -65,7 +65,6 @@ public abstract class EpochComponentSpec
     private void Hear(EpochBeat heartbeat, ulong cluster, ulong journal)
     {
         Parts.Peers.Note(heartbeat.From, heartbeat.Number, heartbeat.IsSynced, Host.Now);
-        Parts.Bootstrap.OnHeartbeat(heartbeat);
         Parts.Liveness.OnHeartbeat(heartbeat);
         Parts.Liveness.NoteAlive(heartbeat.From, Host.Now);
         Parts.Journals.Note(new EpochIdentity(heartbeat.From, cluster, journal)

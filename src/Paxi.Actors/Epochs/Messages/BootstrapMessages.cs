@@ -1,0 +1,38 @@
+using Akka.Actor;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>Asks a replica to create its cluster now, if it can. ClusterBootstrap.cs has the rules.</summary>
+internal sealed record BootstrapRequest : INoSerializationVerificationNeeded
+{
+    public static readonly BootstrapRequest Instance = new();
+}
+
+/// <summary>The numbers go on the wire.</summary>
+internal enum BootstrapState
+{
+    /// <summary>The request has had no effect, and can be repeated.</summary>
+    Waiting = 0,
+
+    /// <summary>The replica is proposing the first epoch. A repeated request reports the outcome.</summary>
+    Proposed = 1,
+
+    Exists = 2,
+}
+
+/// <param name="Text">Describes the cluster if it exists, and otherwise what is missing.</param>
+internal sealed record BootstrapAnswer(BootstrapState State, string Text) : INoSerializationVerificationNeeded
+{
+    /// <summary>0 unless the cluster exists and has an ID.</summary>
+    public ulong ClusterId { get; init; }
+
+    /// <summary>Whether the cluster exists, but the replica has no place in it yet, as after a lost disk.</summary>
+    public bool IsOutside { get; init; }
+
+    public static BootstrapAnswer Exists(ulong cluster, Epoch epoch) => new(
+        BootstrapState.Exists,
+        $"cluster {DeploymentIdentity.Show(cluster)} with the voters {string.Join(", ", epoch.Voters)}")
+    {
+        ClusterId = cluster,
+    };
+}
