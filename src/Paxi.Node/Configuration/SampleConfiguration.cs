@@ -22,8 +22,8 @@ internal static class SampleConfiguration
     }
 
     /// <summary>
-    /// Refuses the data of another set of replicas. If the sample's other replicas were a majority, they could
-    /// bootstrap an empty cluster beside the one that has the data.
+    /// Refuses the data of another set of replicas. If none of the sample's replicas were among them, those would
+    /// create an empty cluster beside the one that has the data.
     /// </summary>
     /// <returns>The same settings.</returns>
     /// <exception cref="ConfigurationException">The data directory has journals, but not the sample's.</exception>

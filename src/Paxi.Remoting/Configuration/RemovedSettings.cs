@@ -8,6 +8,7 @@ internal static class RemovedSettings
 {
     private static readonly Setting[] All =
     [
+        new("bootstrap", "starting a replica never creates a cluster, and `paxi bootstrap` does"),
         new("reserve-v1", "the paths below /v1/ always belong to the HTTP API") { ValueForPeers = "on" },
     ];
 

@@ -116,10 +116,6 @@ internal static class InitSubcommand
           # Each replica keeps its journal in a subdirectory. A relative path starts at the current directory.
           data = {{data}}
 
-          # In production, uncomment this and pass --bootstrap on for the first start only. Replicas whose data
-          # directories are missing then wait, instead of bootstrapping an empty cluster.
-          # bootstrap = off
-
           # on lets every client inject faults (paxi crash, drop, slow, flaky, partition). Use it only for experiments.
           admin = off
 
