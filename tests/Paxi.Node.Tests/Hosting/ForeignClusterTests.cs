@@ -203,7 +203,7 @@ public sealed class ForeignClusterTests
         await ours.UntilLedAsync();
         var (seed, self) = (ours.Settings.Replicas[0].Remote, ours.Settings.Replicas[1]);
         var own = MachineSettings.Load(null, new SettingsOverrides { Data = ours.Data });
-        using var start = new ServerStart(ours.Console, CancellationToken.None);
+        var start = new ServerStart(ours.Console, CancellationToken.None);
         var deployment = await (hasFile
             ? start.FromFileAsync(ours.Settings, self, JoinTarget.Of(seed))
             : start.FromOptionsAsync(self, [], own, JoinTarget.Of(seed).Contacts));

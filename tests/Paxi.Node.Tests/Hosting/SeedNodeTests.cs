@@ -116,7 +116,7 @@ public sealed class SeedNodeTests : IAsyncLifetime
             akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = {{_ports[zone]}} }
             akka.cluster.seed-nodes = [{{list}}]
             {{more}}
-            """, new SettingsOverrides { Data = _data, Bootstrap = bootstrap });
+            """, new SettingsOverrides { Data = _data });
         var stop = new CancellationTokenSource();
         var log = new RecordingConsole();
         var id = settings.Ids.Single(listed => listed.Zone == zone);
