@@ -24,6 +24,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
     private readonly ClusterAddresses _addresses;
     private readonly Stopwatch _age = Stopwatch.StartNew();
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
+    private bool _isCreated;
 
     /// <param name="paxi">More for the section <c>paxi</c>.</param>
     /// <param name="joining">The last so many replicas are not in the configuration of the others and join later.</param>
@@ -98,6 +99,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
         _replicas[index] = PaxiProcess.Start("server", "--id", Id(index), "--config", file, "--data", Data);
     }
 
+    /// <summary>Only the first call creates the cluster, so that a restart without the data is noticed.</summary>
     public async Task StartAllAsync()
     {
         for (var index = 0; index < _voters; index++)
@@ -105,7 +107,27 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
             Start(index);
         }
 
+        if (!_isCreated)
+        {
+            await BootstrapAsync();
+        }
+
         await UntilReadyAsync();
+    }
+
+    /// <summary>Runs <c>paxi bootstrap</c>, which waits for all of the first voters, and must succeed.</summary>
+    /// <returns>Its output.</returns>
+    public async Task<string> BootstrapAsync()
+    {
+        await using var paxi = PaxiProcess.Start(
+            "bootstrap", "--config", ConfigurationFile, "--timeout", $"{Patience.TotalSeconds}");
+        if (await paxi.ExitStatusAsync(2 * Patience) != 0)
+        {
+            Assert.Fail(await ReportAsync(string.Join('\n', paxi.Lines)));
+        }
+
+        _isCreated = true;
+        return string.Join('\n', paxi.Output);
     }
 
     /// <summary>Until all that run serve; with a leader that they agree on, if the protocol has one.</summary>
