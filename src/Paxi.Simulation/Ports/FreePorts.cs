@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Paxi.Simulation.Ports;
 
 namespace Paxi.TestKit;
 
