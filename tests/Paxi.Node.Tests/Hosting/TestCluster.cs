@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Hosting;
@@ -19,6 +20,7 @@ internal sealed class TestCluster : IAsyncDisposable
 
     private readonly SortedDictionary<int, ReplicaNode> _nodes = [];
     private readonly HttpClient _http = new() { Timeout = Patience };
+    private bool _hasBootstrapped;
 
     /// <param name="zoneSize">The nodes fill one zone after another.</param>
     public TestCluster(
@@ -48,6 +50,7 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public static ReplicaId Id(int node) => new(1, (ushort)node);
 
+    /// <summary>Creates the cluster when all listed nodes run for the first time, as an operator would.</summary>
     public Task StartAsync(params int[] nodes) => StartAsync(Settings, nodes);
 
     /// <summary>Nodes whose file differs from that of the others.</summary>
@@ -62,6 +65,23 @@ internal sealed class TestCluster : IAsyncDisposable
         }
 
         await Task.WhenAll(nodes.Select(node => this[node].StartAsync(CancellationToken.None)));
+
+        // Replicas with journals in memory need no request.
+        var areAllRunning = !settings.Ids.Except(_nodes.Values.Select(static node => node.Id)).Any();
+        if (areAllRunning && !_hasBootstrapped && settings.Journal != JournalKind.Memory)
+        {
+            _hasBootstrapped = true;
+            await BootstrapAsync(this[nodes[0]]);
+        }
+    }
+
+    /// <summary>Waits until the node's cluster exists. The request does not depend on the node's access rules.</summary>
+    public async Task BootstrapAsync(ReplicaNode node)
+    {
+        var replica = await node.System.ActorSelection("/user/replica").ResolveOne(Patience);
+        var outcome = await BootstrapCall.RunAsync(
+            new ReplicaAdmin(replica, Patience).BootstrapAsync, Patience, CancellationToken.None);
+        Assert.True(outcome.Exists, $"{outcome.Problem}\n{Console}");
     }
 
     /// <summary>As when its process is killed, as far as that goes inside one: it does not leave the cluster.</summary>
