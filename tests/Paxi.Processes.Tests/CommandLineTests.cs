@@ -107,6 +107,8 @@ public sealed class CommandLineTests
     public async Task Ctrl_C_ends_it_with_status_0(params string[] arguments)
     {
         await using var cluster = new ProcessCluster(1);
+        await cluster.StartAllAsync();
+        await cluster.KillAllAsync();
         await using var process = PaxiProcess.Start([.. arguments, "--config", cluster.ConfigurationFile, "--data", cluster.Data]);
         await cluster.UntilAsync("it is ready", () => Task.FromResult(process.Output.Any(static line => line.Contains("Ctrl-C", StringComparison.Ordinal))));
 
@@ -132,15 +134,14 @@ public sealed class CommandLineTests
     [Fact]
     public async Task A_node_may_join_through_any_member()
     {
-        await using var cluster = new ProcessCluster(3);
-        cluster.Start(0);
-        cluster.Start(1);
-        await cluster.UntilLeaderAsync();
-        await using var third = PaxiProcess.Start("server", "--id", "1.3", "--config", cluster.ConfigurationFile, "--data", cluster.Data,
+        await using var cluster = new ProcessCluster(3, joining: 1);
+        await cluster.StartAllAsync();
+        await using var third = PaxiProcess.Start(
+            "server", "--id", "1.3", "--config", cluster.WholeConfigurationFile, "--data", cluster.Data,
             "--join", Address(cluster, "1.2"));
 
-        await cluster.UntilAsync("1.3 is a member", async () =>
-            await cluster.StatusAsync(0, static status => status.GetProperty("members")[2].GetProperty("cluster").GetString()) == "up");
+        await third.UntilOutputAsync("1.3 votes", Patience);
+        await ClusterMembershipTests.UntilMembersAsync(cluster, 0, 0, 1, 2);
         await cluster.PutAsync(2, "k", "joined");
         Assert.Equal("joined", await cluster.GetAsync(0, "/k"));
     }

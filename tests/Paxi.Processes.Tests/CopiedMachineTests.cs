@@ -83,20 +83,21 @@ public sealed class CopiedMachineTests
         var file = Path.Combine(cluster.Directory, "keys.backup");
         await RunAsync(cluster, "backup", file, "--data", Path.Combine(cluster.Data, "1.3"));
 
-        // The third machine misses the bootstrap, and keeps its old directory.
-        foreach (var index in (int[])[0, 1])
-        {
-            Directory.Delete(Path.Combine(cluster.Data, cluster.Id(index)), recursive: true);
-            cluster.Start(index);
-        }
+        var aside = Path.Combine(cluster.Directory, "aside");
+        Directory.Move(cluster.Data, aside);
+        Enumerable.Range(0, cluster.Count).ToList().ForEach(cluster.Start);
+        await cluster.BootstrapAsync();
+        await cluster.UntilReadyAsync();
+        await RunAsync(cluster, "restore", file, "--timeout", "60");
 
-        await UntilLoggedAsync(cluster, cluster[0], "ready after");
-        var warnings = await RunAsync(cluster, "restore", file, "--timeout", "60");
-        Assert.Contains("`paxi remove 1.3`", warnings, StringComparison.Ordinal);
-        await RunAsync(cluster, "remove", "1.3");
+        // The third machine gets its old directory back, which must not affect the new cluster.
+        await cluster.KillAsync(2);
+        Directory.Delete(Path.Combine(cluster.Data, "1.3"), recursive: true);
+        Directory.Move(Path.Combine(aside, "1.3"), Path.Combine(cluster.Data, "1.3"));
         cluster.Start(2);
         await cluster.UntilAsync("the old machine runs", async () => await cluster.GetAsync(2, "/status") != "");
-        Assert.Equal("before 1.3", await cluster.GetAsync(0, "/k"));
+        var read = await cluster.UntilAnswerAsync("1.1 reads", async () => await cluster.GetAsync(0, "/k"));
+        Assert.Equal("before 1.3", read);
         await cluster.UntilPutAsync(1, "k", "after");
     }
 
@@ -121,12 +122,11 @@ public sealed class CopiedMachineTests
         return PaxiProcess.Start(["server", "--id", "1.2", "--config", file, "--data", data, .. more]);
     }
 
-    /// <summary>Runs a subcommand that must succeed, and returns its warnings.</summary>
-    private static async Task<string> RunAsync(ProcessCluster cluster, params string[] command)
+    /// <summary>Runs a subcommand that must succeed.</summary>
+    private static async Task RunAsync(ProcessCluster cluster, params string[] command)
     {
         await using var paxi = PaxiProcess.Start([.. command, "--config", cluster.ConfigurationFile]);
         Assert.True(await paxi.ExitStatusAsync(s_timeout) == 0, string.Join('\n', paxi.Lines));
-        return string.Join('\n', paxi.Errors);
     }
 
     private static bool HasLogged(PaxiProcess process, string text) =>

@@ -23,6 +23,7 @@ public sealed class OutsideProtocolTests
     {
         await using var cluster = new ProcessCluster(1, "protocol.outside.answer = 42", algorithm: "outside");
         cluster.StartWith(0, "--protocol", Dll);
+        await cluster.BootstrapAsync();
         await cluster.UntilLeaderAsync();
 
         await cluster.PutAsync(0, "key", "value");

@@ -24,7 +24,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
     private readonly ClusterAddresses _addresses;
     private readonly Stopwatch _age = Stopwatch.StartNew();
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
-    private bool _isCreated;
+    private bool _needsBootstrap;
 
     /// <param name="paxi">More for the section <c>paxi</c>.</param>
     /// <param name="joining">The last so many replicas are not in the configuration of the others and join later.</param>
@@ -33,6 +33,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
     {
         _nodes = nodes == 0 ? replicas : nodes;
         _hasLeader = algorithm == "paxos";
+        _needsBootstrap = !paxi.Contains("journal = memory", StringComparison.Ordinal);
         _voters = replicas - joining;
         _replicas = new PaxiProcess?[replicas];
         _addresses = new ClusterAddresses(FreePorts.Take(2 * replicas), _nodes);
@@ -107,7 +108,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
             Start(index);
         }
 
-        if (!_isCreated)
+        if (_needsBootstrap)
         {
             await BootstrapAsync();
         }
@@ -126,7 +127,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
             Assert.Fail(await ReportAsync(string.Join('\n', paxi.Lines)));
         }
 
-        _isCreated = true;
+        _needsBootstrap = false;
         return string.Join('\n', paxi.Output);
     }
 

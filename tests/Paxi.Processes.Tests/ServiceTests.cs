@@ -32,6 +32,7 @@ public sealed class ServiceTests
         await using var cluster = new ProcessCluster(2, algorithm: "abd");
         using var service = new Service(cluster, "server", "--id", "1.1");
         cluster.Start(1);
+        await cluster.BootstrapAsync();
         await service.UntilToldAsync("READY=1");
 
         await cluster.KillAsync(1);
@@ -49,6 +50,7 @@ public sealed class ServiceTests
         InterruptSignal.StopIgnoring(signal: 1);
         await using var cluster = new ProcessCluster(1);
         using var service = new Service("exec \"$@\" >log", cluster, ["server", "--id", "1.1"]);
+        await cluster.BootstrapAsync();
         await service.UntilToldAsync("READY=1");
 
         using var signal = Process.Start("/bin/sh", ["-c", $"kill -HUP {service.Id}"]);
@@ -80,6 +82,7 @@ public sealed class ServiceTests
             """;
         await using var cluster = new ProcessCluster(1);
         using var service = new Service(Launcher, cluster, ["server", "--id", "1.1", "--log-level", "debug"]);
+        await cluster.BootstrapAsync();
         await service.UntilToldAsync("READY=1");
 
         using var signal = Process.Start("/bin/sh", ["-c", $"kill -TERM {service.Id}"]);
@@ -99,6 +102,7 @@ public sealed class ServiceTests
         }
 
         using var service = new Service(cluster, "server", "--id", "1.1");
+        await cluster.BootstrapAsync();
         await service.UntilToldAsync("READY=1");
 
         var mapped = (await File.ReadAllLinesAsync($"/proc/{service.Id}/maps"))
@@ -132,6 +136,7 @@ public sealed class ServiceTests
     {
         await using var cluster = new ProcessCluster(1);
         using var service = new Service(cluster, "server", "--id", "1.1");
+        await cluster.BootstrapAsync();
         await service.UntilToldAsync("READY=1");
 
         Directory.Move(Path.Combine(cluster.Data, cluster.Id(0), "db"), Path.Combine(cluster.Data, "moved"));

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Paxi.Processes.Tests;
 
-/// <summary>The options <c>--join</c> and <c>--bootstrap</c>, which matter for one start only.</summary>
+/// <summary>The option <c>--join</c> and <c>paxi bootstrap</c>, which matter for one start only.</summary>
 public sealed class StartOptionsTests
 {
     /// <summary>1.2 names 1.1, which stays down. 1.3 names 1.2, which is not running yet either.</summary>
@@ -40,21 +40,21 @@ public sealed class StartOptionsTests
     }
 
     [Fact]
-    public async Task A_replica_that_may_not_bootstrap_needs_the_option_for_its_first_start_only()
+    public async Task An_empty_replica_waits_for_paxi_bootstrap_which_has_an_effect_only_once()
     {
-        await using var cluster = new ProcessCluster(1, "bootstrap = off");
+        await using var cluster = new ProcessCluster(1);
         cluster.Start(0);
         await cluster.UntilAsync("1.1 says what it needs", async () =>
             (await cluster.StatusAsync(0, static status => status.GetRawText()))?
-            .Contains("--bootstrap on", StringComparison.Ordinal) == true);
-        await cluster.KillAllAsync();
+            .Contains("paxi bootstrap", StringComparison.Ordinal) == true);
 
-        cluster.StartWith(0, "--bootstrap", "on");
+        Assert.StartsWith("Created", await cluster.BootstrapAsync(), StringComparison.Ordinal);
         await cluster.UntilReadyAsync();
         await cluster.PutAsync(0, "account", "100");
         await cluster.KillAllAsync();
 
         await cluster.StartAllAsync();
+        Assert.StartsWith("Nothing was changed", await cluster.BootstrapAsync(), StringComparison.Ordinal);
         Assert.Equal("100", await cluster.GetAsync(0, "/account"));
     }
 }

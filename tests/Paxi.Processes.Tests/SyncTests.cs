@@ -48,6 +48,7 @@ public sealed class SyncTests
         await File.WriteAllTextAsync(syncs, "");
         await ExternalProgram.RunAsync("cc", "-shared", "-fPIC", "-o", library, source);
         cluster.StartWithVariables(0, ("LD_PRELOAD", library), ("SYNCS", syncs));
+        await cluster.BootstrapAsync();
         await cluster.UntilReadyAsync();
 
         // The key exists after the first write, so no promise is synced for the others.

@@ -43,6 +43,7 @@ public sealed class RollingRestartTests
     {
         var indexes = Enumerable.Range(0, cluster.Count).ToList();
         indexes.ForEach(cluster.Start);
+        await cluster.BootstrapAsync();
         foreach (var id in indexes.Select(cluster.Id))
         {
             await cluster.UntilAsync(

@@ -63,7 +63,7 @@ internal sealed record Plan(Topology Topology, TimeSpan RoundTrip, int SnapshotS
 
     public override string ToString() =>
         $"{(IsMaintenance ? "maintenance of " : "")}{Topology}, {Discovery}, "
-        + (Duplicate is null ? "" : $"a duplicate of {Duplicate}, --bootstrap on, ")
+        + (Duplicate is null ? "" : $"a duplicate of {Duplicate}, ")
         + (Megabits is null ? "" : $"{Megabits} Mbit/s, ")
         + $"round trip {RoundTrip.TotalMilliseconds} ms, snapshots every {SnapshotSlots} slots: "
         + string.Join("; then ", Rounds.AsEnumerable());

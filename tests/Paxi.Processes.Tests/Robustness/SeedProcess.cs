@@ -42,7 +42,6 @@ internal static class SeedProcess
         {
             UsesHook = plan.IsMaintenance,
             Discovery = plan.Discovery,
-            LeavesBootstrapOn = plan.Duplicate is not null,
         };
 
         // The input ends when the test host exits, even if it is killed.

@@ -22,7 +22,6 @@ internal sealed class ClusterUnderTest : IRestCluster
             paxi {
               algorithm = {{topology.Protocol}}
               {{(topology.HasRules ? $"read = leader, {PlacementRules.Of(topology, 0)}" : $"grid.fz = {topology.Fz}")}}
-              {{(sandbox.UsesSeedNodes && !sandbox.LeavesBootstrapOn ? "" : "bootstrap = off")}}
               admin = on
               epochs { changes = on, change-timeout = 20s }
               heartbeat-interval = 200ms
@@ -109,7 +108,14 @@ internal sealed class ClusterUnderTest : IRestCluster
         foreach (var replica in Listed)
         {
             replica.Options = hasOwnFiles ? WriteOwnFile(replica) : ServerOptions;
-            replica.Start(NodeState.Intact, Sandbox.UsesSeedNodes ? [] : ["--bootstrap", "on"]);
+            replica.Start();
+        }
+
+        // The command must give up before the wait for it does.
+        var seconds = $"{(int)(Sandbox.Timeout.TotalSeconds * 0.8)}";
+        if (await Sandbox.RunAsync("bootstrap", "--at", Contacts(), "--timeout", seconds) != 0)
+        {
+            throw new ExpectationException("paxi bootstrap has not created the cluster.");
         }
 
         var ready = Sandbox.UsesSeedNodes ? "votes:" : "ready after";

@@ -97,9 +97,8 @@ internal sealed class Replica(Sandbox sandbox, string id, string[] options)
         IsIsolatedSinceStart = state == NodeState.Isolated;
         string[] identity = sandbox.UsesSeedNodes ? [] : ["--id", id];
         (string, string)[] variables = [.. Disk.Variables, .. SeedNodeFile.Variables(sandbox, id, Machine)];
-        string[] chosen = [.. Options, .. sandbox.BootstrapOptions, .. once];
         _process = sandbox.Start(
-            Name, ["server", .. identity, "--data", Machine.Data, "--log-time", "always", .. chosen],
+            Name, ["server", .. identity, "--data", Machine.Data, "--log-time", "always", .. Options, .. once],
             Machine.Host, sandbox.UsesHook ? [.. variables, AkkaCluster.HookVariable] : variables);
         _supervisedSince = sandbox.Now;
     }

@@ -32,12 +32,6 @@ internal sealed class Sandbox(string directory, string program, TimeSpan timeout
 
     public bool UsesSeedNodes => Discovery != Discovery.List;
 
-    /// <summary>Whether the file has <c>bootstrap = off</c>, and every start overrides that.</summary>
-    public bool LeavesBootstrapOn { get; init; }
-
-    /// <summary>What every start of a server adds to its options.</summary>
-    public string[] BootstrapOptions => LeavesBootstrapOn ? ["--bootstrap", "on"] : [];
-
     /// <summary>Whether a request may end with this exception during an outage.</summary>
     public static bool IsOutage(Exception fault) => fault
         is PaxiException or HttpRequestException or SocketException or OperationCanceledException;

@@ -20,7 +20,7 @@ internal static class SeedNodeFile
     public const string OriginalIsGone = "--original-is-gone";
 
     public static string Settings(IEnumerable<Machine> seeds) => $$"""
-        paxi { id = ${NODE_ID}, initial-voters = seed-nodes, http-address = ${NODE_HTTP} }
+        paxi { id = ${NODE_ID}, http-address = ${NODE_HTTP} }
         akka.remote.dot-netty.tcp { hostname = ${NODE_BIND}, public-hostname = ${NODE_HOST}, port = ${NODE_PORT} }
         akka.cluster.seed-nodes = [{{string.Join(", ", seeds.Select(seed => $"\"akka.tcp://paxi@{seed.Address}\""))}}]
         """;

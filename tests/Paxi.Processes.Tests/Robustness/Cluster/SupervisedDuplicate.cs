@@ -49,11 +49,7 @@ internal sealed class SupervisedDuplicate(ClusterUnderTest cluster, string id)
     {
         var voter = cluster.Listed.FirstOrDefault(replica => replica.Id == id)?.State.ToString() ?? "removed";
         var start = $"start {++_starts} of {Name} (the voter is {voter})";
-        string[] arguments =
-        [
-            "server", "--data", _machine.Data, "--log-time", "always", .. cluster.ServerOptions,
-            .. _sandbox.BootstrapOptions,
-        ];
+        string[] arguments = ["server", "--data", _machine.Data, "--log-time", "always", .. cluster.ServerOptions];
         var process = _sandbox.Start(Name, arguments, _machine.Host, SeedNodeFile.Variables(_sandbox, id, _machine));
         if (await FindViolationAsync(process) is { } violation)
         {

@@ -30,8 +30,7 @@ internal sealed class Clones() : ClusterEvent("clones of all machines")
             await ExternalProgram.RunAsync("cp", "-R", Path.Combine(replica.Machine.Data, replica.Id), data);
             replica.Process.Resume();
             hosts[replica] = sandbox.Network.AddHost(name);
-            string[] arguments =
-                ["server", "--id", replica.Id, "--data", data, "--config", file, .. sandbox.BootstrapOptions];
+            string[] arguments = ["server", "--id", replica.Id, "--data", data, "--config", file];
             var variables = SeedNodeFile.Variables(sandbox, replica.Id, replica.Machine);
             _processes.Add(sandbox.Start(name, [.. arguments, "--log-time", "always"], hosts[replica], variables));
         }

@@ -2,12 +2,12 @@ namespace Paxi.Processes.Tests.Robustness;
 
 /// <summary>
 /// After a power cut, the first seed node starts before the others, with an empty disk and its usual file. It must not
-/// bootstrap a second cluster, and must replace its old vote without a command.
+/// create a second cluster, even for an operator who runs <c>paxi bootstrap</c>, and must replace its old vote itself.
 /// </summary>
 internal sealed class LostFirstSeed() : ClusterEvent("kill all, and restart the first seed node first and empty")
 {
-    /// <summary>Longer than a lone first seed node searches for a cluster.</summary>
-    private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(6);
+    /// <summary>The exit status of <c>paxi bootstrap</c> if it certainly has created no cluster.</summary>
+    private const int NotCreated = 1;
 
     public override bool RestartsVoters => true;
 
@@ -19,7 +19,12 @@ internal sealed class LostFirstSeed() : ClusterEvent("kill all, and restart the 
         first.IsChanging = true;
         first.Start(NodeState.Arriving);
         await first.LetStartAsync();
-        await Task.Delay(HeadStart);
+        var status = await round.Sandbox.RunAsync("bootstrap", "--at", first.Machine.HttpAddress, "--timeout", "3");
+        if (status != NotCreated)
+        {
+            throw new ExpectationException($"paxi bootstrap at the empty {first.Id} exits with {status}.");
+        }
+
         if (await first.DescribeAsync("/health") == "ok")
         {
             throw new ExpectationException($"The empty {first.Id} serves while all other voters are down.");
