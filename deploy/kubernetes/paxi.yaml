@@ -7,33 +7,18 @@ data:
   cluster.hocon: |
     paxi {
       algorithm = paxos
-      bootstrap = off
-      address {
-        "1.1" = "akka.tcp://paxi@paxi-0.paxi.${NAMESPACE}.svc:4211"
-        "1.2" = "akka.tcp://paxi@paxi-1.paxi.${NAMESPACE}.svc:4211"
-        "1.3" = "akka.tcp://paxi@paxi-2.paxi.${NAMESPACE}.svc:4211"
-      }
-      http-address {
-        "1.1" = "http://paxi-0.paxi.${NAMESPACE}.svc:8080"
-        "1.2" = "http://paxi-1.paxi.${NAMESPACE}.svc:8080"
-        "1.3" = "http://paxi-2.paxi.${NAMESPACE}.svc:8080"
-      }
-      etcd-address {
-        "1.1" = "http://paxi-0.paxi.${NAMESPACE}.svc:2379"
-        "1.2" = "http://paxi-1.paxi.${NAMESPACE}.svc:2379"
-        "1.3" = "http://paxi-2.paxi.${NAMESPACE}.svc:2379"
-      }
+      http-address = "http://${POD}.paxi.${NAMESPACE}.svc:8080"
+      etcd-address = "http://${POD}.paxi.${NAMESPACE}.svc:2379"
     }
+    akka.remote.dot-netty.tcp { public-hostname = "${POD}.paxi.${NAMESPACE}.svc", port = 4211 }
     # A new pod has a new IP address, and DNS may still have the old one. "::" includes IPv4.
     akka.remote.dot-netty.tcp.hostname = "::"
----
-# A pod with an empty volume joins through a ready pod. A pod with a journal starts even if none is ready.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: paxi-start
-data:
-  START_OPTION: --join=http://paxi-client:8080
+    # A pod with an empty volume joins the cluster of these pods, or waits until paxi bootstrap creates it.
+    akka.cluster.seed-nodes = [
+      "akka.tcp://paxi@paxi-0.paxi.${NAMESPACE}.svc:4211"
+      "akka.tcp://paxi@paxi-1.paxi.${NAMESPACE}.svc:4211"
+      "akka.tcp://paxi@paxi-2.paxi.${NAMESPACE}.svc:4211"
+    ]
 ---
 # Gives each pod its name. The names must resolve before the pods are ready, because being ready takes a quorum.
 apiVersion: v1
@@ -143,12 +128,10 @@ spec:
             - --id=1.hostname
             - --config=/etc/paxi/cluster.hocon
             - --data=/var/lib/paxi
-            - $(START_OPTION)
-          # The later source wins, so paxi-bootstrap overrides START_OPTION for as long as it exists.
-          envFrom:
-            - configMapRef: {name: paxi-start}
-            - configMapRef: {name: paxi-bootstrap, optional: true}
           env:
+            - name: POD
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
             - name: NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}

@@ -103,14 +103,14 @@ public sealed class KubernetesTests(MigratedKubernetes kubernetes) : IClassFixtu
         await using var pods = new LocalPods(Api, "store");
         var labels = new Dictionary<string, string> { ["pod-security.kubernetes.io/enforce"] = "restricted" };
         await Api.CreateAsync("/api/v1/namespaces", new { metadata = new { name = "store", labels } });
-        await pods.ApplyAsync("first-start/bootstrap.yaml");
         await pods.ApplyAsync("paxi.yaml");
         await Api.UntilAsync("the budget covers three pods", async () => (int?)(await Api.GetAsync(
             "/apis/policy/v1/namespaces/store/poddisruptionbudgets/paxi"))["status"]!["expectedPods"] == 3);
         await Api.UntilCountAsync("/api/v1/namespaces/store/pods", 3);
-        await pods.StartAsync(0, 1, 2);
+        await pods.LaunchAsync(0, 1, 2);
+        await pods.ExecAsync(0, "bootstrap", "--config=/etc/paxi/cluster.hocon", "--timeout=120");
+        await pods.UntilReadyAsync(0, 1, 2);
         await pods.ExecAsync(0, "put", "greeting", "hello", "--timeout=120");
-        await Api.DeleteAsync("/api/v1/namespaces/store/configmaps/paxi-bootstrap");
 
         await pods.StopAsync(0, losesVolume: true);
         await pods.StartAsync(0);
@@ -121,9 +121,9 @@ public sealed class KubernetesTests(MigratedKubernetes kubernetes) : IClassFixtu
         await pods.UntilOutputAsync(3, "1.4 votes:");
         await pods.ScaleAsync(3);
         await pods.StopAsync(3, losesVolume: true);
-        await pods.ExecAsync(0, "remove", "1.4");
+        await pods.ExecAsync(0, "remove", "1.4", "--config=/etc/paxi/cluster.hocon");
 
-        // After a power failure, the pod that was replaced and one other are a quorum, with no ready pod to ask.
+        // After a power failure, the pod that was replaced and one other are a quorum.
         await Task.WhenAll(pods.StopAsync(0), pods.StopAsync(1), pods.StopAsync(2));
         await pods.StartAsync(0, 2);
         Assert.Equal("hello", await pods.ExecAsync(0, "get", "greeting", "--timeout=120"));

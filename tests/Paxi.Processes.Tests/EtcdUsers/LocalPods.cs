@@ -41,14 +41,8 @@ internal sealed class LocalPods(ControlPlane api, string space) : IAsyncDisposab
         }
     }
 
-    /// <summary>Adds the addresses of a fourth replica to the configuration or removes them, and scales.</summary>
     public async Task ScaleAsync(int replicas)
     {
-        var text = (string)(await api.GetAsync($"{Core}/configmaps/paxi"))["data"]!["cluster.hocon"]!;
-        text = replicas == MaxPods
-            ? Regex.Replace(text, "\"1.3\"(.*)paxi-2(.*\n)", "$0\"1.4\"$1paxi-3$2")
-            : Regex.Replace(text, "\"1.4\".*\n", "");
-        await api.PatchAsync($"{Core}/configmaps/paxi", new { data = new JsonObject { ["cluster.hocon"] = text } });
         await api.PatchAsync($"/apis/apps/v1/namespaces/{space}/statefulsets/paxi", new { spec = new { replicas } });
         await api.UntilCountAsync($"{Core}/pods", replicas);
     }
@@ -56,14 +50,21 @@ internal sealed class LocalPods(ControlPlane api, string space) : IAsyncDisposab
     /// <summary>Starts the pods together, and waits until they are ready.</summary>
     public async Task StartAsync(params int[] ordinals)
     {
-        // The Service leads to a ready pod. Without one, it refuses connections, as a stopped replica does.
-        var ready = Enumerable.Range(0, MaxPods).FirstOrDefault(ordinal => _running[ordinal] is not null, MaxPods - 1);
+        await LaunchAsync(ordinals);
+        await UntilReadyAsync(ordinals);
+    }
+
+    public async Task LaunchAsync(params int[] ordinals)
+    {
         foreach (var ordinal in ordinals)
         {
-            _running[ordinal] = await StartPodAsync(ordinal, ready);
+            _running[ordinal] = await StartPodAsync(ordinal);
         }
+    }
 
-        foreach (var (program, _, probe) in ordinals.Select(ordinal => _running[ordinal]!))
+    public async Task UntilReadyAsync(params int[] ordinals)
+    {
+        foreach (var (program, _, probe, _) in ordinals.Select(ordinal => _running[ordinal]!))
         {
             await program.UntilAsync("the pod is ready", async () => await _http.GetStringAsync(probe) != "");
         }
@@ -78,7 +79,8 @@ internal sealed class LocalPods(ControlPlane api, string space) : IAsyncDisposab
     /// <summary>Runs <c>paxi</c> with the variables of the pod, as <c>kubectl exec</c> would.</summary>
     public async Task<string> ExecAsync(int ordinal, params string[] arguments)
     {
-        await using var command = Run(arguments, _running[ordinal]!.Variables);
+        var pod = _running[ordinal]!;
+        await using var command = Run(arguments.Select(pod.Mounted), pod.Variables);
         Assert.True(await command.ExitStatusAsync() == 0, command.ToString());
         return command.Output;
     }
@@ -119,23 +121,21 @@ internal sealed class LocalPods(ControlPlane api, string space) : IAsyncDisposab
         return new ExternalProgram(start);
     }
 
-    private async Task<Pod> StartPodAsync(int ordinal, int ready)
+    private async Task<Pod> StartPodAsync(int ordinal)
     {
         var spec = (await api.GetAsync($"{Core}/pods/paxi-{ordinal}"))["spec"]!;
         var container = spec["containers"]![0]!;
         var maps = (await api.ListAsync($"{Core}/configmaps")).ToDictionary(
             static map => (string)map["metadata"]!["name"]!, static map => map["data"]!.AsObject());
         var variables = new Dictionary<string, string> { ["HOSTNAME"] = (string)spec["hostname"]! };
-        foreach (var (name, value) in Items(container["envFrom"]).SelectMany(
-            source => maps.GetValueOrDefault((string)source["configMapRef"]!["name"]!) ?? []))
-        {
-            variables[name] = Local((string)value!);
-        }
-
         foreach (var variable in Items(container["env"]))
         {
-            var isNamespace = (string?)variable["valueFrom"]?["fieldRef"]?["fieldPath"] == "metadata.namespace";
-            variables[(string)variable["name"]!] = isNamespace ? space : Local((string)variable["value"]!);
+            variables[(string)variable["name"]!] = (string?)variable["valueFrom"]?["fieldRef"]?["fieldPath"] switch
+            {
+                "metadata.namespace" => space,
+                "metadata.name" => $"paxi-{ordinal}",
+                _ => Local((string)variable["value"]!),
+            };
         }
 
         foreach (var volume in Items(spec["volumes"]).Where(static volume => volume["configMap"] is not null))
@@ -143,18 +143,17 @@ internal sealed class LocalPods(ControlPlane api, string space) : IAsyncDisposab
             foreach (var (name, text) in maps[(string)volume["configMap"]!["name"]!])
             {
                 var path = Path.Combine(VolumeOf(ordinal, (string)volume["name"]!), name);
-                await File.WriteAllTextAsync(path, Local(Expanded((string)text!, @"\$\{(\w+)\}")));
+                await File.WriteAllTextAsync(path, Local(Expanded((string)text!)));
             }
         }
 
-        var arguments = Items(container["args"]).Select(word => Mounted(Expanded((string)word!, @"\$\((\w+)\)")));
+        var arguments = Items(container["args"]).Select(word => Mounted((string)word!));
         var probe = container["readinessProbe"]!["httpGet"]!;
         var port = Items(container["ports"]).Single(port => (string?)port["name"] == (string?)probe["port"]);
-        var url = new Uri($"http://{AddressOf(ordinal, $"{port["containerPort"]}")}{probe["path"]}");
-        return new Pod(Run(arguments, variables), variables, url);
+        var url = new Uri($"http://127.0.0.1:{PortOf(ordinal, $"{port["containerPort"]}")}{probe["path"]}");
+        return new Pod(Run(arguments, variables), variables, url, Mounted);
 
-        string Expanded(string text, string pattern) =>
-            Regex.Replace(text, pattern, match => variables[match.Groups[1].Value]);
+        string Expanded(string text) => Regex.Replace(text, @"\$\{(\w+)\}", match => variables[match.Groups[1].Value]);
 
         string Mounted(string word) => Items(container["volumeMounts"])
             .Where(mount => word.Contains($"={mount["mountPath"]}", StringComparison.Ordinal))
@@ -164,20 +163,22 @@ internal sealed class LocalPods(ControlPlane api, string space) : IAsyncDisposab
 
         string Local(string text) => Regex.Replace(
             text.Replace("\"::\"", "127.0.0.1", StringComparison.Ordinal),
-            $@"(paxi-(\d)\.{spec["subdomain"]}\.{space}\.svc|paxi-client|localhost):(\d+)",
-            match => AddressOf(match.Groups[1].Value switch
+            $@"(?:paxi-(?<pod>\d)\.{spec["subdomain"]}\.{space}\.svc|localhost)(?<gap>:|"", port = )(?<port>\d+)",
+            match =>
             {
-                "localhost" => ordinal,
-                "paxi-client" => ready,
-                _ => int.Parse(match.Groups[2].Value, CultureInfo.InvariantCulture),
-            }, match.Groups[3].Value));
+                var pod = match.Groups["pod"].Success
+                    ? int.Parse(match.Groups["pod"].Value, CultureInfo.InvariantCulture)
+                    : ordinal;
+                return $"127.0.0.1{match.Groups["gap"]}{PortOf(pod, match.Groups["port"].Value)}";
+            });
     }
 
-    private string AddressOf(int ordinal, string port) =>
-        $"127.0.0.1:{_ports[(ordinal * PodPorts.Length) + Array.IndexOf(PodPorts, port)]}";
+    private int PortOf(int ordinal, string port) => _ports[(ordinal * PodPorts.Length) + Array.IndexOf(PodPorts, port)];
 
     private string VolumeOf(int ordinal, string name) =>
         Directory.CreateDirectory(Path.Combine(_directory, $"{name}-{ordinal}")).FullName;
 
-    private sealed record Pod(ExternalProgram Program, Dictionary<string, string> Variables, Uri Probe);
+    /// <param name="Mounted">Replaces the path of a mount in an argument with that of its directory.</param>
+    private sealed record Pod(
+        ExternalProgram Program, Dictionary<string, string> Variables, Uri Probe, Func<string, string> Mounted);
 }
