@@ -162,7 +162,8 @@ run_samples() { # run_samples FOLDER WEB-PORT
   started+=("$group")
   first=$(free_ports 3 | sed -n 1p)
   for node in 1 2 3; do
-    start "$1/$node.log" env -C "$1" "${brief[@]}" dotnet Replica/bin/Debug/net10.0/Replica.dll --node $node --first-port "$first"
+    start "$1/$node.log" env -C "$1" "${brief[@]}" dotnet Replica/bin/Debug/net10.0/Replica.dll --node $node --first-port "$first" \
+      --bootstrap true
     started+=("$group")
   done
   wait_for 60 curl_ -f "$web/ready" &&

@@ -84,10 +84,13 @@ live_up() {
 }
 
 live_seed_and_join() { # live_seed_and_join PAXI_DLL
-  local program folder=$scratch/hosts zone server servers=() before=$failed
+  local program folder=$scratch/hosts line zone server servers=() before=$failed
   program=$(realpath "$1")
   mkdir "$folder" && cp -r hocon "$folder"
   for zone in 1 2 3; do start_readme_server $zone; done
+  line=$(readme 'paxi bootstrap')
+  env -C "$folder" timeout 90 dotnet "$program" ${line#paxi}
+  count "paxi bootstrap creates the cluster of the seed nodes" $?
   wait_for 90 grep -q '2.1 votes' "$folder/2.log" && wait_for 90 grep -q '3.1 votes' "$folder/3.log" &&
     wait_for 30 put_and_get 8081 8083 42 hello
   count "seed and member nodes: a put and a get" $?
@@ -113,7 +116,7 @@ live_kill_leader() {
     start "$scratch/$id.log" dotnet $paxi server --id $id --config hocon/three.hocon --data "$scratch/three"
     server[$id]=$group
   done
-  wait_for 60 put_and_get 8181 8183 before kept
+  timeout 90 dotnet $paxi bootstrap --config hocon/three.hocon && wait_for 60 put_and_get 8181 8183 before kept
   count "three servers: a put and a get" $?
   leader=$(timeout 30 dotnet $paxi owner before --config hocon/three.hocon)
   [ -n "${server[${leader:-none}]:-}" ] && end "${server[$leader]}"

@@ -4,7 +4,7 @@
 run_sharding() { # run_sharding FOLDER [NODE]: kills that node of samples/Sharding while another one takes writes
   local before=$failed victim=${2:-1} ports=(- $(free_ports 6)) started=() began=$SECONDS
   local web=http://127.0.0.1:${ports[4 + victim % 3]} acknowledged=$1/acknowledged
-  start_shops "$1"
+  start_shops "$1" --bootstrap true
   survives_kill "$1"
   count "sharded persistent actors lose no acknowledged event when a process is killed" $?
   reports_dead_voter "$1/shop$((1 + victim % 3)).log"

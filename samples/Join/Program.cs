@@ -1,7 +1,9 @@
+using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Paxi.Actors;
 using Paxi.Actors.Hosting;
@@ -17,7 +19,16 @@ builder.Services.AddAkka("shop", akka => akka
     {
         Self = new ReplicaId(zone, 1),
         Protocol = ProtocolList.Find("wpaxos"),
-        Settings = "initial-voters = seed-nodes, grid.fz = 1",
+        Settings = "grid.fz = 1",
         UsePaxiTransport = true,
     }));
-await builder.Build().RunAsync();
+
+using var host = builder.Build();
+await host.StartAsync();
+if (builder.Configuration.GetValue<bool>("bootstrap"))
+{
+    // Never do this at every start: without their disks, the nodes would create an empty store.
+    await PaxiExtension.Get(host.Services.GetRequiredService<ActorSystem>()).BootstrapAsync();
+}
+
+await host.WaitForShutdownAsync();

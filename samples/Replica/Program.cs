@@ -32,11 +32,17 @@ var paxi = PaxiExtension.Get(host.Services.GetRequiredService<ActorSystem>());
 var stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
 try
 {
+    if (builder.Configuration.GetValue<bool>("bootstrap"))
+    {
+        // Never do this at every start: without their disks, the nodes would create an empty store.
+        await paxi.BootstrapAsync(TimeSpan.FromMinutes(5), stopping);
+    }
+
     await paxi.WhenReadyAsync(stopping);
     var swap = await paxi.Client.CompareAndSetAsync("first", expected: null, $"{self}", stopping);
     Console.WriteLine($"the first was {swap.Previous ?? $"{self}"}");
 }
-catch (Exception fault) when (fault is PaxiException or OperationCanceledException)
+catch (Exception fault) when (fault is PaxiException or TimeoutException or OperationCanceledException)
 {
     Console.WriteLine(fault.Message);
 }

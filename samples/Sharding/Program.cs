@@ -1,5 +1,6 @@
 // Sharded, event-sourced carts without a database. Start three processes, with --node 1, --node 2 and --node 3.
 // Each embeds a replica, unless --ConnectionStrings:paxi names separate servers.
+// To create the cluster of embedded replicas, add --bootstrap true to the first start of one process.
 using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Hosting.SBR;
@@ -68,7 +69,7 @@ builder.Services.AddAkka("shop", akka =>
 var health = builder.Services.AddPaxiClient().AddHealthChecks();
 _ = isEmbedded ? health.AddPaxiReplica() : health.AddPaxi();
 
-var app = builder.Build();
+await using var app = builder.Build();
 var timeout = TimeSpan.FromSeconds(15);
 app.MapHealthChecks("/health");
 app.MapPut("/carts/{cart}/{item}", (string cart, string item, IRequiredActor<Cart> carts) =>
@@ -100,4 +101,13 @@ if (isEmbedded)
     });
 }
 
-await app.RunAsync(builder.Configuration["urls"] ?? $"http://127.0.0.1:{5400 + self.Node}");
+app.Urls.Add(builder.Configuration["urls"] ?? $"http://127.0.0.1:{5400 + self.Node}");
+await app.StartAsync();
+if (isEmbedded && builder.Configuration.GetValue<bool>("bootstrap"))
+{
+    // Never do this at every start: without their disks, the nodes would create an empty store.
+    await PaxiExtension.Get(app.Services.GetRequiredService<ActorSystem>())
+        .BootstrapAsync(TimeSpan.FromMinutes(5), app.Lifetime.ApplicationStopping);
+}
+
+await app.WaitForShutdownAsync();

@@ -8,7 +8,7 @@ test("an EventSource resumes after a shutdown and a loss of the quorum", { timeo
     const cluster = await configure(["1.1", "1.2"], "algorithm = paxos");
     t.after(() => cluster.stop());
     const start = id => cluster.start(["server", "--id", id, "--config", "cluster.hocon"]);
-    const [browser, first, second] = await Promise.all([launch(), start("1.1"), start("1.2")]);
+    const [browser, first, second] = await Promise.all([launch(), start("1.1"), start("1.2"), cluster.bootstrap()]);
     t.after(() => browser.close());
     const { page } = await open(browser, `${cluster.http["1.1"]}/health`);
     await page.evaluate(() => {

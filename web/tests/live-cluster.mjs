@@ -1,9 +1,10 @@
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { paxiDll } from "./browser.mjs";
 
 // No other check uses this range (.ci/ports.sh).
@@ -51,6 +52,8 @@ export async function configure(ids, settings) {
                 });
             });
         },
+        /** Creates the cluster as soon as all its servers run. None of them is ready before that. */
+        bootstrap: () => promisify(execFile)("dotnet", [paxiDll, "bootstrap", "--timeout", "120"], { cwd: folder }),
         async stop() {
             await Promise.all([...running].map(kill));
             rmSync(folder, { recursive: true });

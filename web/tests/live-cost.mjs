@@ -24,7 +24,8 @@ async function percentOfCore(processes, seconds, address) {
 async function measure(name, ids, algorithm, starts) {
     const cluster = await configure(ids, `algorithm = ${algorithm}`);
     try {
-        const processes = await Promise.all(starts.map(words => cluster.start(words)));
+        const started = Promise.all(starts.map(words => cluster.start(words)));
+        const [processes] = await Promise.all([started, cluster.bootstrap()]);
         await percentOfCore(processes, warmUpSeconds, cluster.http[ids[0]]);
         const watched = await percentOfCore(processes, seconds, cluster.http[ids[0]]);
         console.log(`${name}, % of a core by process: ${watched} with a viewer, ${await percentOfCore(processes, seconds)} without`);

@@ -54,7 +54,9 @@ describe("three processes of paxos", options, () => {
         cluster = await configure(ids, "algorithm = paxos, admin = on, store.quota = 1m");
         disks = canHangDisks ? hangingDisks(cluster.folder) : undefined;
         const start = id => cluster.start(["server", "--id", id], { env: disks?.env(id) });
-        processes = Object.fromEntries(await Promise.all(ids.map(async id => [id, await start(id)])));
+        const started = Promise.all(ids.map(async id => [id, await start(id)]));
+        await Promise.all([started, cluster.bootstrap()]);
+        processes = Object.fromEntries(await started);
         await put(`${cluster.http["1.1"]}/first`, "write");
     await eventually(async () => {
       ({ leader } = await (await fetch(`${cluster.http["1.1"]}/status`)).json());
