@@ -7,10 +7,10 @@ data:
   cluster.hocon: |
     paxi {
       algorithm = paxos
-      http-address = "http://${POD}.paxi.${NAMESPACE}.svc:8080"
-      etcd-address = "http://${POD}.paxi.${NAMESPACE}.svc:2379"
+      http-address = "http://${HOSTNAME}.paxi.${NAMESPACE}.svc:8080"
+      etcd-address = "http://${HOSTNAME}.paxi.${NAMESPACE}.svc:2379"
     }
-    akka.remote.dot-netty.tcp { public-hostname = "${POD}.paxi.${NAMESPACE}.svc", port = 4211 }
+    akka.remote.dot-netty.tcp { public-hostname = "${HOSTNAME}.paxi.${NAMESPACE}.svc", port = 4211 }
     # A new pod has a new IP address, and DNS may still have the old one. "::" includes IPv4.
     akka.remote.dot-netty.tcp.hostname = "::"
     # A pod with an empty volume joins the cluster of these pods, or waits until paxi bootstrap creates it.
@@ -129,9 +129,6 @@ spec:
             - --config=/etc/paxi/cluster.hocon
             - --data=/var/lib/paxi
           env:
-            - name: POD
-              valueFrom:
-                fieldRef: {fieldPath: metadata.name}
             - name: NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}

@@ -130,12 +130,8 @@ internal sealed class LocalPods(ControlPlane api, string space) : IAsyncDisposab
         var variables = new Dictionary<string, string> { ["HOSTNAME"] = (string)spec["hostname"]! };
         foreach (var variable in Items(container["env"]))
         {
-            variables[(string)variable["name"]!] = (string?)variable["valueFrom"]?["fieldRef"]?["fieldPath"] switch
-            {
-                "metadata.namespace" => space,
-                "metadata.name" => $"paxi-{ordinal}",
-                _ => Local((string)variable["value"]!),
-            };
+            var isNamespace = (string?)variable["valueFrom"]?["fieldRef"]?["fieldPath"] == "metadata.namespace";
+            variables[(string)variable["name"]!] = isNamespace ? space : Local((string)variable["value"]!);
         }
 
         foreach (var volume in Items(spec["volumes"]).Where(static volume => volume["configMap"] is not null))
