@@ -12,8 +12,8 @@ using Xunit;
 namespace Paxi.Protocols.Tests;
 
 /// <summary>
-/// Replicas that start without their volumes, and the cluster that they bootstrap beside the real one. The simulator's
-/// checks assume one cluster, so these tests look at states and replies instead.
+/// Replicas whose disks hold a second cluster, which was bootstrapped without the volumes of the real one. The
+/// simulator's checks assume one cluster, so these tests look at states and replies instead.
 /// </summary>
 [Trait("Category", "medium")]
 public sealed class SecondClusterTests : IDisposable
@@ -102,7 +102,8 @@ public sealed class SecondClusterTests : IDisposable
         Put("k", "old", s_first);
         _cluster.Node(s_first).Crash();
         Array.ForEach(others, id => Mount(id, []));
-        Start(10, others);
+        _cluster.StartWithOnly(others);
+        Run(10);
         Assert.Equal(ReplicaState.Running, Status(s_second).State);
 
         Start(90, s_first);
@@ -180,7 +181,8 @@ public sealed class SecondClusterTests : IDisposable
         _cluster.Network.Partition(["1.2"]);
         Mount(s_first, []);
         Mount(s_third, []);
-        Start(15, s_first, s_third);
+        _cluster.StartWithOnly(s_first, s_third);
+        Run(15);
         _cluster.Network.Heal();
         var flood = _cluster.Network.Counters.Messages + 10_000;
         _cluster.World.Run(() => _cluster.Network.Counters.Messages >= flood, TimeSpan.FromSeconds(30));
@@ -193,20 +195,10 @@ public sealed class SecondClusterTests : IDisposable
     }
 
     [Fact]
-    public void Empty_replicas_that_may_not_bootstrap_wait_and_say_why()
+    public void An_existing_cluster_restarts_and_replaces_a_voter_without_a_request()
     {
         _cluster = new SimulatedCluster(
-            ProtocolList.Find("paxos"), new ClusterOptions { Nodes = 3, IsNew = true, Settings = "bootstrap = off" });
-        Start(60, s_first, s_second, s_third);
-        Assert.All(_cluster.Replicas, id => Assert.Contains("--bootstrap on", Reason(id), StringComparison.Ordinal));
-        Assert.All(_cluster.Replicas, id => Assert.Null(EpochJournal.Find(_cluster.Node(id).Store)));
-    }
-
-    [Fact]
-    public void A_cluster_that_may_not_bootstrap_restarts_and_replaces_a_voter()
-    {
-        _cluster = new SimulatedCluster(
-            ProtocolList.Find("paxos"), new ClusterOptions { Nodes = 3, Settings = "bootstrap = off" });
+            ProtocolList.Find("paxos"), new ClusterOptions { Nodes = 3, AwaitsBootstrap = true });
         Start(3, s_first, s_second, s_third);
         Put("k", "v", s_first);
         Replace(s_second);
@@ -232,7 +224,8 @@ public sealed class SecondClusterTests : IDisposable
         _cluster.Node(s_first).Crash();
         Mount(s_second, []);
         Mount(s_third, []);
-        Start(10, s_second, s_third);
+        _cluster.StartWithOnly(s_second, s_third);
+        Run(10);
         Assert.Equal(ReplicaState.Running, Status(s_second).State);
         return volumes;
     }

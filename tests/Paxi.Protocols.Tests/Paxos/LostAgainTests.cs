@@ -190,8 +190,7 @@ public sealed class LostAgainTests
             cluster.Files[id] = three;
         }
 
-        cluster.Node(s_first).Start();
-        cluster.Node(s_second).Start();
+        cluster.StartWithOnly(s_first, s_second);
         cluster.World.Run(null, TimeSpan.FromSeconds(15));
         Assert.Equal(ReplicaState.Running, cluster.StatusOf(s_first)!.State);
 
@@ -219,8 +218,7 @@ public sealed class LostAgainTests
     public void A_new_replica_does_not_bootstrap_while_a_more_distant_peer_has_data()
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 3, Seed = 5, IsNew = true });
-        cluster.Node(s_first).Start();
-        cluster.Node(s_second).Start();
+        cluster.StartWithOnly(s_first, s_second);
         Put(cluster, "k", "v");
         Lose(cluster, s_second);
         cluster.Network.Link(s_first, s_second).IsCut = cluster.Network.Link(s_second, s_first).IsCut = true;

@@ -47,37 +47,7 @@ public sealed class PastFaultTests : IDisposable
         Put("k", "v");
     }
 
-    /// <summary>Whoever finishes the founding of others has no vote by that: its journal is not in what they had agreed on.</summary>
-    [Fact]
-    public void A_replica_that_completes_the_bootstrap_of_others_waits_until_its_journal_is_listed()
-    {
-        Start(s_second, s_third);
-        Run(20, () => VoteOf(s_third) is not null);
-        _cluster.Node(s_second).Crash();
-        _cluster.Node(s_third).Crash();
-        Start(s_first, s_third);
-        Run(30);
-        Assert.Equal(ReplicaState.Starting, _cluster.StatusOf(s_first)!.State);
-
-        Start(s_second);
-        Run(10, () => IsRunning(s_first) && IsRunning(s_second) && IsRunning(s_third));
-        Put("k", "v");
-    }
-
-    /// <summary>What was heard before the connection was cut is too old when it is whole again.</summary>
-    [Fact]
-    public void A_founding_that_was_cut_off_for_long_lists_a_majority()
-    {
-        Start(s_first, s_second);
-        Run(4);
-        _cluster.Network.Partition("1.1");
-        Run(60);
-        _cluster.Network.Heal();
-        Run(20, () => IsRunning(s_first) && IsRunning(s_second));
-        Put("k", "v");
-    }
-
-    /// <summary>The one that has a past is away; one of the others has heard of it, and says so.</summary>
+    /// <summary>The one that has a past is away; one of the others has heard of it.</summary>
     [Fact]
     public void A_replica_that_knows_of_an_existing_cluster_keeps_others_from_bootstrapping()
     {
@@ -89,6 +59,8 @@ public sealed class PastFaultTests : IDisposable
         _cluster.Node(s_first).Crash();
         Lose(s_second);
         Start(s_second);
+        Lose(s_first);
+        Start(s_first);
         Run(30);
         Assert.Contains("has lost the journal", _cluster.StatusOf(s_second)!.Reason, StringComparison.Ordinal);
     }
@@ -159,8 +131,7 @@ public sealed class PastFaultTests : IDisposable
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions { Nodes = 3, Seed = 3, IsNew = true });
         var alone = new Epoch(1, [s_first]) { Identity = new DeploymentIdentity(5, 1, [new(s_first, 6)]) };
         cluster.Node(s_first).Disk.Store(EpochJournal.Decided(alone), EpochJournal.Named(6));
-        cluster.Node(s_second).Start();
-        cluster.Node(s_third).Start();
+        cluster.StartWithOnly(s_second, s_third);
         cluster.World.Run(null, TimeSpan.FromSeconds(20));
         Assert.Equal(ReplicaState.Running, cluster.StatusOf(s_second)!.State);
 
@@ -258,9 +229,6 @@ public sealed class PastFaultTests : IDisposable
         Run(60, () => _cluster.Epochs.Newest is { IsJoint: false, Voters.Length: 3 } && IsRunning(s_third));
         Assert.Equal(5, _cluster.Epochs.Newest.Number);
     }
-
-    private Epoch? VoteOf(ReplicaId id) =>
-        EpochJournal.Read(_cluster.Node(id).Store, new Epoch(1, _cluster.Replicas), isOpen: true).Vote.Epoch;
 
     private void Start(params ReplicaId[] ids)
     {

@@ -36,9 +36,9 @@ public sealed class PastTests : IDisposable
     }
 
     [Fact]
-    public void Two_of_three_found_a_deployment_and_let_the_third_in_when_it_starts_for_the_first_time()
+    public void A_voter_without_a_listed_journal_is_admitted_when_it_starts_for_the_first_time()
     {
-        Start(s_first, s_second);
+        _cluster.StartWithOnly(s_first, s_second);
         Put("k", "v");
         Start(s_third);
         Run(10, () => IsRunning(s_third));

@@ -160,8 +160,7 @@ public sealed class RivalTests : IDisposable
     {
         var cluster = Make(nodes: 3, isNew: true);
         Store(s_first, number: 1, [s_first]);
-        cluster.Node(s_second).Start();
-        cluster.Node(s_third).Start();
+        cluster.StartWithOnly(s_second, s_third);
         Run(20);
         AssertServe(s_second, s_third);
 

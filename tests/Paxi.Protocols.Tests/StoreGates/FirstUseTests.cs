@@ -43,7 +43,7 @@ public sealed class FirstUseTests
     [MemberData(nameof(WithOneLog))]
     public void A_new_cluster_needs_no_voter_that_never_started_even_after_restarts(string algorithm)
     {
-        using var store = new StoreCluster(algorithm, New, static cluster => Start(cluster, "1.1", "1.2"));
+        using var store = new StoreCluster(algorithm, New, static cluster => cluster.StartWithOnly([.. Voters[..2]]));
         store.Advance(15);
         store.Cluster.Node("1.1").Restart();
         store.Cluster.Node("1.2").Restart();
@@ -118,7 +118,7 @@ public sealed class FirstUseTests
     [Fact]
     public void A_voter_without_the_cluster_ID_executes_nothing_of_a_new_cluster()
     {
-        using var store = new StoreCluster("paxos", New, static cluster => Start(cluster, "1.1", "1.2"));
+        using var store = new StoreCluster("paxos", New, static cluster => cluster.StartWithOnly([.. Voters[..2]]));
         store.Cluster.Tolerates = Tolerated.Everything;
         store.Advance(10);
         store.Lease(60);

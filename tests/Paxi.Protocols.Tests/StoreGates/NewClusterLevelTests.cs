@@ -43,24 +43,6 @@ public sealed class NewClusterLevelTests
     [Theory]
     [InlineData("paxos")]
     [InlineData("wpaxos")]
-    public void A_voter_may_never_start_and_the_others_may_restart(string algorithm)
-    {
-        using var store = new StoreCluster(algorithm, New, static cluster =>
-        {
-            cluster.Node("1.1").Start();
-            cluster.Node("1.2").Start();
-        });
-        store.Advance(15);
-        store.Cluster.Node("1.1").Restart();
-        store.Cluster.Node("1.2").Restart();
-        store.Advance(10);
-
-        UseHighestLevel(store);
-    }
-
-    [Theory]
-    [InlineData("paxos")]
-    [InlineData("wpaxos")]
     public void The_level_remains_when_all_voters_are_replaced(string algorithm)
     {
         using var store = new StoreCluster(algorithm, New with { SpareZones = 1 });

@@ -1,0 +1,33 @@
+using Paxi.Actors;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Roles;
+using Paxi.Core.Commands;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.Protocols.Tests;
+
+/// <summary>A stored first epoch may lack the journals of a minority of its voters, which have never started.</summary>
+internal static class PartialCluster
+{
+    /// <summary>Writes such an epoch to the empty disks of the founders, and starts them.</summary>
+    public static void StartWithOnly(this SimulatedCluster cluster, params ReplicaId[] founders)
+    {
+        var random = cluster.World.Random.Fork($"founders at {cluster.World.Now}");
+        var level = cluster.Protocol.Promises.LimitsVersions ? FeatureLevel.WriteLimits : FeatureLevel.Extended;
+        var features = new BootstrapFeatures(level, Version: 0);
+        var journals = founders.ToDictionary(static id => id, _ => features.NewId(random));
+        var voters = cluster.Files.TryGetValue(founders[0], out var listed) ? listed : cluster.Replicas;
+        var epoch = ReplicaStart.ConfiguredEpoch(cluster.Protocol, voters, cluster.Settings) with
+        {
+            Identity = new DeploymentIdentity(features.NewId(random), 1, journals),
+        };
+        var created = EpochJournal.Created((SimulatedWorld.Epoch + cluster.World.Now).ToUnixTimeSeconds());
+        foreach (var (id, journal) in journals)
+        {
+            cluster.Node(id).Disk.Store(EpochJournal.Decided(epoch), EpochJournal.Named(journal), created);
+            cluster.Node(id).Start();
+        }
+    }
+}
