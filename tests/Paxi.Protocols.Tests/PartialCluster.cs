@@ -5,6 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
 using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
 
 namespace Paxi.Protocols.Tests;
 
