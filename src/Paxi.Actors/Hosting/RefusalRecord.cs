@@ -84,8 +84,8 @@ internal sealed class RefusalRecord(string? path)
             return;
         }
 
-        var directory = Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-        using var file = File.Create(path);
+        var directory = PrivateFiles.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        using var file = PrivateFiles.Create(path);
         file.Write(Encoding.UTF8.GetBytes(text));
         FileSync.Flush(file);
         DirectorySync.WithParents(directory.FullName);

@@ -49,7 +49,8 @@ internal sealed class JournalDirectory : IDisposable
         try
         {
             var isNew = !Check(path, identity, joins, out var mismatch);
-            Directory.CreateDirectory(path);
+            PrivateFiles.CreateDirectory(path);
+            PrivateFiles.Restrict(path);
             var directory = new JournalDirectory(path, Lock(path));
             try
             {
