@@ -6,20 +6,31 @@ using RocksDbSharp;
 namespace Paxi.Actors.Journal;
 
 /// <summary>Loads the native RocksDB library when the first journal on disk is opened.</summary>
+/// <remarks>
+/// The RocksDB binding looks for its library in the current directory first, so whoever can write there could run code
+/// in this process. The binding has no setting for that, so it is loaded with <see cref="AppContext.BaseDirectory"/> as
+/// the current directory. On Linux, that affects only the loading thread, unless a sandbox forbids it. Otherwise it
+/// affects the relative paths of all threads, so it is done only if the directory may have such a library.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class RocksDbLibrary
 {
-    private static readonly Lazy<string?> Failure = new(TryLoad);
+    /// <summary>CLONE_FS of unshare(2), which includes the current directory.</summary>
+    private const int FileSystemAttributes = 0x200;
+
+    /// <summary>The subdirectories in which the binding looks.</summary>
+    private static readonly string[] SearchedDirectories = ["runtimes", "native", "amd64", "arm64"];
+
+    private static readonly Lazy<string?> Failure = new(() => Task.Factory
+        .StartNew(TryLoad, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+        .GetAwaiter().GetResult());
+
     private static volatile bool s_ignoresCurrentDirectory;
 
     /// <summary>
-    /// The RocksDB binding looks for its library in the current directory first, so whoever can write there can run
-    /// code in this process. Call this at the start of a program to prevent that.
+    /// Declares that no other thread uses a relative path while the first journal is opened. The current directory of
+    /// the process is then changed for that time, without a look at its contents.
     /// </summary>
-    /// <remarks>
-    /// The binding has no setting for its search path. While the first journal is opened, the current directory of the
-    /// process is therefore <see cref="AppContext.BaseDirectory"/>, and other threads must not use relative paths.
-    /// </remarks>
     public static void IgnoreCurrentDirectory() => s_ignoresCurrentDirectory = true;
 
     /// <summary>Loads the library, unless it is loaded. Opening a journal on disk calls this too.</summary>
@@ -35,12 +46,15 @@ public static class RocksDbLibrary
         }
     }
 
+    /// <summary>Runs on a thread that ends afterwards, because it stops sharing the current directory.</summary>
     private static string? TryLoad()
     {
-        var previous = s_ignoresCurrentDirectory ? FindCurrentDirectory() : null;
+        var hasOwnDirectory = OperatingSystem.IsLinux() && Unshare(FileSystemAttributes) == 0;
+        var leavesDirectory = hasOwnDirectory || s_ignoresCurrentDirectory || MayHaveLibrary();
+        var previous = leavesDirectory ? FindCurrentDirectory() : null;
         try
         {
-            if (s_ignoresCurrentDirectory)
+            if (leavesDirectory)
             {
                 Directory.SetCurrentDirectory(AppContext.BaseDirectory);
             }
@@ -64,6 +78,23 @@ public static class RocksDbLibrary
         finally
         {
             Restore(previous);
+        }
+    }
+
+    private static bool MayHaveLibrary()
+    {
+        try
+        {
+            // Another user could add the library after this check.
+            var isShared = !OperatingSystem.IsWindows()
+                && (File.GetUnixFileMode(".") & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite)) != 0;
+            return isShared || SearchedDirectories.Any(Directory.Exists)
+                || Directory.EnumerateFiles(".", "*rocksdb*").Any();
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            // A file can be loaded from a directory that cannot be listed.
+            return true;
         }
     }
 
@@ -103,4 +134,8 @@ public static class RocksDbLibrary
             // The directory may be inaccessible, for example after sudo. Relative paths did not work before either.
         }
     }
+
+    [DllImport("libc", EntryPoint = "unshare")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Unshare(int flags);
 }
