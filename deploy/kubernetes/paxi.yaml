@@ -134,6 +134,8 @@ spec:
                 fieldRef: {fieldPath: metadata.namespace}
             # A failed replica exits and is restarted, so no liveness probe is needed.
             - {name: PAXI_EXIT_ON_FAILURE, value: "1"}
+            # Without users, every pod that the NetworkPolicy admits may use all keys. Delete this when you add users.
+            - {name: PAXI_ANONYMOUS, value: "read,write"}
             # For commands under kubectl exec. With TLS or users, give them --config /etc/paxi/cluster.hocon.
             - {name: PAXI_AT, value: "http://localhost:8080"}
           ports:

@@ -62,7 +62,7 @@ public sealed class BlockingCallTests
         var (certificate, key) = (Path.Combine(cluster.Directory, "a.pem"), Path.Combine(cluster.Directory, "a.key"));
         await LoopbackCertificate.WriteAsync(certificate, key);
         var text = (await File.ReadAllTextAsync(cluster.ConfigurationFile)).Replace("akka.tcp", "akka.ssl.tcp");
-        await File.WriteAllTextAsync(cluster.ConfigurationFile, text
+        await File.WriteAllTextAsync(cluster.ConfigurationFile, text + "paxi.access.anonymous = [read, write]\n"
             + $$"""paxi.tls { certificate = "{{certificate}}", key = "{{key}}", authority = "{{certificate}}" }""");
     }
 

@@ -8,15 +8,17 @@ using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Core.Commands;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Actors.Administration;
 
 /// <summary>
 /// Adapts <see cref="ReplicaAdmin"/> to the requests of <see cref="AdminWire"/>, and serves the pages of a backup. The
-/// transport has checked the permission, and this class checks <c>epochs.changes</c>. Thread-safe.
+/// transport has checked the permission, and this class checks the caller's machine. Thread-safe.
 /// </summary>
 /// <param name="own">The address of the replica's actor system.</param>
 internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, Address own)
@@ -66,6 +68,11 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
 
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var operation = (AdminOperation)request[0];
+            var isLocalOnly = start.Access?.IsLocalOnly(AdminWire.RightsFor(operation) ?? Rights.Replicate) == true;
+            if (isLocalOnly && !OwnMachine.Has(sender, own))
+            {
+                return AdminWire.Failure(AdminOutcome.Forbidden, OpenAccess.Refusal);
+            }
 
             // A cluster whose members may never change must still be created.
             var changes = (operation, _changes) is (AdminOperation.Bootstrap, MemberChangeAccess.Off)

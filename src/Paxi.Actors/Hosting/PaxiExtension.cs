@@ -7,6 +7,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Client.Hosting;
@@ -271,6 +272,7 @@ public sealed partial class PaxiExtension : IExtension
 
         settings.Access.RequireTokens();
         var (self, protocol, log) = (address with { Rest = null }, options.Protocol, _start.Log);
+        Exposure.Check(settings, [self with { Etcd = null }], _system.Settings.Config);
         StartAdvice.ForSettings(settings, [self], _system.Settings.Config).ToList().ForEach(log.Warn);
         var machine = options.StateMachine ?? (() => ReplicaHost.CreateStore(settings));
         var journal = new Lazy<IJournalStore>(() =>

@@ -118,6 +118,7 @@ internal sealed class ReplicaHost : IReplicaObserver
         Protocol = _protocol,
         Quorums = quorums,
         Settings = _settings.Section,
+        Access = _settings.Access,
         Store = _store,
         Transport = transport,
         Registry = WireRegistry.Of(_protocol),

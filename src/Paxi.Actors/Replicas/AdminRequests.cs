@@ -8,6 +8,8 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Roles;
+using Paxi.Actors.Security;
+using Paxi.Remoting.Security;
 using static Paxi.Actors.Replicas.ReplicaPhase;
 
 namespace Paxi.Actors.Replicas;
@@ -172,7 +174,12 @@ internal sealed class AdminRequests(
 
     private void OnChangeRequest(object change, ReplicaPhase phase, Epoch epoch)
     {
-        if (change is not LossQuery && !_changeAccess.Permits(change, actor.Sender, OwnAddress))
+        var isLocalOnly = change is not LossQuery && start.Access?.IsLocalOnly(Rights.Members) == true;
+        if (isLocalOnly && !MemberChangeAccess.Local.Permits(change, actor.Sender, OwnAddress))
+        {
+            Refuse(OpenAccess.Refusal);
+        }
+        else if (change is not LossQuery && !_changeAccess.Permits(change, actor.Sender, OwnAddress))
         {
             Refuse(_changeAccess.Refusal());
         }

@@ -8,9 +8,12 @@ using Paxi.Actors.Epochs.Bootstrap;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Roles;
+using Paxi.Actors.Security;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 using Paxi.Core.Status;
+using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.Network;
 using static Paxi.Actors.Replicas.ReplicaPhase;
 
 namespace Paxi.Actors.Replicas;
@@ -133,6 +136,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
     }
 
+    /// <summary>An application injects a fault into its own replica without a sender.</summary>
+    private bool IsFromOtherMachine() => Sender.Path.Address.Host is { } host
+        && !OwnMachine.Has(host, ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.Host);
+
     /// <summary>Handles the messages that can change the phase.</summary>
     private bool TryHandleEvent(object message)
     {
@@ -186,6 +193,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case JournalFull:
             case RestartDue when _phase is DiskFull && _tracked.Space is { RoomForSnapshots: < 0 }:
+                break;
+            case InjectFault when _start.Access?.IsLocalOnly(Rights.Faults) == true && IsFromOtherMachine():
+                _log.Warning("Replica {0} refuses a fault from {1}: {2}", _start.Self, Sender, OpenAccess.Refusal);
                 break;
             case InjectFault { Fault: CrashFault crash }:
                 Stop(new Stopping(ReasonMarkers.Crashed, crash.For > TimeSpan.Zero ? crash.For : null));

@@ -7,6 +7,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Roles;
+using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Core.Commands;
@@ -70,6 +71,9 @@ public sealed record ReplicaStart
         get => (field || Joins) && !Settings.GetBoolean(StartSettings.OriginalIsGoneKey);
         init;
     }
+
+    /// <summary>The access rules at the start; null in a simulation, where every sender may administer.</summary>
+    internal AccessRules? Access { get; init; }
 
     /// <summary>Replaces the address of the actor system, so that a simulated replica can move.</summary>
     internal string? Address { get; init; }

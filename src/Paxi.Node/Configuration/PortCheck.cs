@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.Configuration;
@@ -46,7 +47,9 @@ internal static class PortCheck
         Check(settings, [replica]);
     }
 
-    /// <exception cref="ConfigurationException">A port is in use, or an address is not this machine's.</exception>
+    /// <exception cref="ConfigurationException">
+    /// A port is in use or would be open to unknown callers, or an address is not this machine's.
+    /// </exception>
     public static void Check(PaxiSettings settings, IReadOnlyList<ReplicaAddress> replicas)
     {
         SystemConfiguration.CheckNode(settings);
@@ -85,6 +88,8 @@ internal static class PortCheck
                 socket.Dispose();
             }
         }
+
+        Exposure.Check(settings, replicas, settings.Akka);
     }
 
     /// <summary>Where Akka.Remote listens.</summary>

@@ -28,6 +28,10 @@ internal sealed class CallGuard(RestSecurity security)
 
     public bool OpensMemberList => _access.Rules.OpensMemberList;
 
+    /// <summary>Why a replica without users refuses this call; null if it has users, or accepts it.</summary>
+    public string? WhyForbidden(HttpContext http, MethodAccess needed) =>
+        LocalCallers.WhyForbidden(http, _access.Rules, needed.AnyOf);
+
     /// <summary>Runs before the request is read. The call is reset if its caller later loses a permission.</summary>
     /// <param name="takesStream">Whether more requests follow, which must also see added permissions.</param>
     /// <returns>Null for a caller without any permission, if the call needs none.</returns>

@@ -77,7 +77,9 @@ internal sealed partial class Dispatcher
             : found.Access;
         var takesStream = isServed && found.Method.Descriptor.IsClientStreaming;
         var caller = _guard.IsOn ? _guard.Check(http, needed, takesStream) : null;
-        if (path == MoveLeader && LeaderTransfer.WhyForbidden(http, _changes) is { } refusal)
+        var refusal = _guard.WhyForbidden(http, needed)
+            ?? (path == MoveLeader ? LeaderTransfer.WhyForbidden(http, _changes) : null);
+        if (refusal is not null)
         {
             throw Errors.Of(StatusCode.PermissionDenied, $"paxi: {refusal}");
         }

@@ -13,15 +13,17 @@ namespace Paxi.Node.HttpCommon;
 /// does, can use POST.
 /// <list type="bullet">
 /// <item>
+/// Host names: a request without credentials is refused under a name that is not the replica's own. Under such a name,
+/// a page can appear to be same-origin: its author points the name first to their own server and then to the replica
+/// (DNS rebinding). That does not work with HTTPS.
+/// </item>
+/// <item>
 /// Members and faults: a browser's GET is always refused. A POST is refused from a cross-site page, or under a name
-/// that is not the replica's own. Under such a name, a page can appear to be same-origin: its author points the name
-/// first to their own server and then to the replica (DNS rebinding).
+/// that is not the replica's own.
 /// </item>
 /// <item>
 /// Keys: a cross-site POST is refused if browsers send it without a preflight request. PUT, DELETE and JSON need a
-/// preflight with OPTIONS, which is not allowed here; a proxy that allows it was configured to. Names are not checked,
-/// because a browser application behind a forwarding proxy looks the same as a rebinding page. So a rebinding page can
-/// read and write keys, like any anonymous client that reaches the port.
+/// preflight with OPTIONS, which is not allowed here; a proxy that allows it was configured to.
 /// </item>
 /// <item>
 /// A certificate, which a browser presents automatically, is ignored on a cross-site request; see
@@ -74,6 +76,24 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
             : IsKnown(request.Host.Host) || IsOwnPageOverHttps(request) ? null
             : "a browser cannot make changes through a host name that is not in the configuration; "
                 + "use the replica's address, paxi or curl";
+    }
+
+    /// <summary>Why a request without credentials may come from DNS rebinding; null if it cannot.</summary>
+    public string? RefuseHost(HttpRequest request)
+    {
+        if (!IsBrowser(request) || IsKnown(request.Host.Host) || request.IsHttps || IsOwnPageOverHttps(request))
+        {
+            return null;
+        }
+
+        // A page's GET has no origin. But a browser sends this header to such a name only over HTTPS.
+        if (request.Headers.ContainsKey(Site) && LocalCallers.FindProxyHeader(request) is not null)
+        {
+            return null;
+        }
+
+        return "a browser cannot use a host name that is not in the configuration without credentials; "
+            + "use the replica's address, HTTPS or a token";
     }
 
     /// <summary>Why this POST may not write; null when it may.</summary>

@@ -1,14 +1,17 @@
 using System.Diagnostics;
 using Akka.Actor;
-using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.Live;
 
@@ -24,7 +27,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>The wait for a node to refuse faults. Release 0.1.0 never answers, so silence allows them.</summary>
+    /// <summary>The wait for a node to say whether it takes faults.</summary>
     private static readonly TimeSpan FaultsTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>How long the state is cached for all viewers: a little less than their polling interval.</summary>
@@ -39,13 +42,17 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
     /// <param name="regions">The name of each zone's region, from zone 1 on; empty for none.</param>
     public static PageEndpoint Start(
         ActorSystem system, ReplicaHandle replica, ReplicaAccess access, Func<ClusterInfo> roster, SendCommand local,
-        IReadOnlyList<string> regions, Config settings)
+        IReadOnlyList<string> regions, PaxiSettings settings)
     {
         var paths = new ReplicaPaths(system);
-        system.ActorOf(ReporterActor.Props(replica, roster, paths, access.Admin), ReporterActor.Name);
-        var health = new HealthSummary(access, settings);
+        var own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
+        system.ActorOf(ReporterActor.Props(replica, roster, paths, TakesFaults), ReporterActor.Name);
+        var health = new HealthSummary(access, settings.Section);
         var survey = system.ActorOf(SurveyActor.Props(access, roster, paths, regions, health), SurveyActor.Name);
         return new PageEndpoint(survey, FaultsOfAsync);
+
+        bool TakesFaults(IActorRef sender) =>
+            access.Admin && (!settings.Access.IsLocalOnly(Rights.Faults) || OwnMachine.Has(sender, own));
 
         async Task<AdminEndpoint?> FaultsOfAsync(ReplicaId id)
         {
@@ -55,15 +62,14 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
                 return null;
             }
 
-            var refuses = access.Admin && await RefusesFaultsAsync(paths.Of(place, ReporterActor.Name));
+            var refusal = access.Admin ? await WhyNoFaultsAsync(paths.Of(place, ReporterActor.Name), id) : null;
             var there = access with
             {
                 Self = id,
                 Members = [.. known.Replicas.Select(static one => one.Id)],
                 Replica = paths.Of(place, ReplicaHandle.ReplicaName),
-                Admin = access.Admin && !refuses,
             };
-            return new AdminEndpoint(there, local) { Place = refuses ? $"at {id}" : "here" };
+            return new AdminEndpoint(there, local) { Refusal = refusal };
         }
     }
 
@@ -123,15 +129,19 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
         }
     }
 
-    private static async Task<bool> RefusesFaultsAsync(IActorRef reporter)
+    /// <summary>Null only if the replica has said that it takes faults from this one.</summary>
+    internal static async Task<AdminResponse?> WhyNoFaultsAsync(IActorRef reporter, ReplicaId id)
     {
         try
         {
-            return await reporter.Ask<object>(ReporterActor.FaultsQuestion, FaultsTimeout) is ReporterActor.Refused;
+            return await reporter.Ask<object>(ReporterActor.FaultsQuestion, FaultsTimeout) is ReporterActor.Allowed
+                ? null
+                : AdminResponse.Forbidden($"fault injection is disabled at {id}; set paxi.admin = on to allow it. "
+                    + "Without users, also open the page on that replica's machine");
         }
         catch (AskTimeoutException)
         {
-            return false;
+            return AdminResponse.Unavailable($"{id} did not say whether it takes faults, so none was sent; try again");
         }
     }
 

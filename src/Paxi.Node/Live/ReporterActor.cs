@@ -16,16 +16,19 @@ namespace Paxi.Node.Live;
 /// reporter  probe ID NUMBER   → reporter    through the links, with their faults
 /// reporter  echo ID NUMBER    → reporter    the same
 /// page      faults            → reporter
-/// reporter  allowed | refused → page        needed because a node with admin = off drops faults without a reply
+/// reporter  allowed | refused → page        needed because a node drops a fault that it refuses, without a reply
 /// </code>
 /// </summary>
-internal sealed class ReporterActor(ReplicaHandle replica, Func<ClusterInfo> roster, ReplicaPaths paths, bool admin)
+/// <param name="takesFaults">Whether the replica takes faults from a sender.</param>
+internal sealed class ReporterActor(
+    ReplicaHandle replica, Func<ClusterInfo> roster, ReplicaPaths paths, Func<IActorRef, bool> takesFaults)
     : UntypedActor, IWithTimers
 {
     public const string Name = "reporter";
 
     public const string Question = "report";
     public const string FaultsQuestion = "faults";
+    public const string Allowed = "allowed";
     public const string Refused = "refused";
 
     private const int MaxQuestionLength = 64;
@@ -50,8 +53,9 @@ internal sealed class ReporterActor(ReplicaHandle replica, Func<ClusterInfo> ros
 
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
-    public static Props Props(ReplicaHandle replica, Func<ClusterInfo> roster, ReplicaPaths paths, bool admin) =>
-        Akka.Actor.Props.Create(() => new ReporterActor(replica, roster, paths, admin));
+    public static Props Props(
+        ReplicaHandle replica, Func<ClusterInfo> roster, ReplicaPaths paths, Func<IActorRef, bool> takesFaults) =>
+        Akka.Actor.Props.Create(() => new ReporterActor(replica, roster, paths, takesFaults));
 
     protected override void OnReceive(object message)
     {
@@ -61,7 +65,7 @@ internal sealed class ReporterActor(ReplicaHandle replica, Func<ClusterInfo> ros
                 Ask();
                 break;
             case FaultsQuestion:
-                Sender.Tell(admin ? "allowed" : Refused);
+                Sender.Tell(takesFaults(Sender) ? Allowed : Refused);
                 break;
             case ReplicaStatus status when status.Id == _self:
                 _status = status;

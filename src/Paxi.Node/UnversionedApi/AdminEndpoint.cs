@@ -25,8 +25,8 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
     /// <summary>Leaves the + of base64 unescaped, which is safe in JSON and matches the original Paxi.</summary>
     private static readonly JsonSerializerOptions AsInPaxi = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>The replica's location, for the message that refuses a fault.</summary>
-    public string Place { get; init; } = "here";
+    /// <summary>The response to a fault if the replica is another one that does not take it; otherwise null.</summary>
+    public AdminResponse? Refusal { get; init; }
 
     /// <summary>The replicas that were known at the start, and those that have joined since.</summary>
     private IEnumerable<ReplicaId> Members => access.Members.Union(access.Epoch()?.Members ?? []);
@@ -46,7 +46,12 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
     {
         if (!access.Admin)
         {
-            return AdminResponse.Forbidden($"fault injection is disabled {Place}; set paxi.admin = on to allow it");
+            return AdminResponse.Forbidden("fault injection is disabled here; set paxi.admin = on to allow it");
+        }
+
+        if (Refusal is not null)
+        {
+            return Refusal;
         }
 
         if (!TryParse(path, out var faults, out var error))

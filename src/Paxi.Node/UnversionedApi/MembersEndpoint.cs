@@ -25,10 +25,6 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>A proxy adds one of these. Its own address says nothing about where the request comes from.</summary>
-    private static readonly string[] ProxyHeaders =
-        ["Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"];
-
     public static bool Serves(string segment) => segment is "members";
 
     /// <summary>Whether the request changes the voters, leader, placement, floors or upgrade state.</summary>
@@ -40,9 +36,8 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
     /// <summary>Why <c>paxi.epochs.changes</c> forbids changes by this caller; null if it allows them.</summary>
     public static string? WhyForbidden(HttpContext context, MemberChangeAccess changes) =>
         !changes.Allows(context.Connection.RemoteIpAddress) ? changes.Refusal()
-        : changes == MemberChangeAccess.Local
-            && Array.Find(ProxyHeaders, context.Request.Headers.ContainsKey) is { } header
-            ? $"a request through a proxy is not local (it has the header {header}): {changes.Refusal()}"
+        : changes == MemberChangeAccess.Local && LocalCallers.FindProxyHeader(context.Request) is { } header
+            ? LocalCallers.ThroughProxy(header, changes.Refusal())
         : null;
 
     /// <summary>How long to hold the request for a change; null if the parameter <c>wait</c> is invalid.</summary>

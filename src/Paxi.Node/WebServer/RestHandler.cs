@@ -144,13 +144,35 @@ internal sealed class RestHandler(
         return ServeAsync(context, path, route, keys, caller);
     }
 
+    /// <summary>Checks where a request comes from. Returns null if it may be served.</summary>
+    /// <param name="caller">Null if access control is off.</param>
+    private string? WhyForbidden(HttpContext context, Route route, Caller? caller)
+    {
+        var request = context.Request;
+        if (caller is null
+            && LocalCallers.WhyForbidden(context, AccessRules.Off, Routes.AnyOf(route, request.Method)) is { } remote)
+        {
+            return remote;
+        }
+
+        if (route is Route.Fault or Route.PageFault or Route.ChangeMembers or Route.ChangeQuota or Route.Journal)
+        {
+            return browserGuard.RefuseChange(request);
+        }
+
+        // A page that rebinds its name has no credentials. The live page must load before it can ask for them.
+        var isAnonymous = caller is null || (caller.Name == Caller.AnonymousName && route != Route.Page);
+        if (isAnonymous && browserGuard.RefuseHost(request) is { } rebound)
+        {
+            return rebound;
+        }
+
+        return HttpMethods.IsPost(request.Method) ? BrowserGuard.RefuseWrite(request) : null;
+    }
+
     private Task ServeAsync(HttpContext context, RestPath path, Route route, KeyValueEndpoint keys, Caller? caller)
     {
-        var refusal = route is Route.Fault or Route.PageFault or Route.ChangeMembers or Route.ChangeQuota
-            or Route.Journal
-            ? browserGuard.RefuseChange(context.Request)
-            : HttpMethods.IsPost(context.Request.Method) ? BrowserGuard.RefuseWrite(context.Request)
-            : null;
+        var refusal = WhyForbidden(context, route, caller);
         return refusal is not null ? Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal) : route switch
         {
             Route.Key or Route.Json when Array.Find(ApiHeaders, context.Request.Headers.ContainsKey) is { } header =>

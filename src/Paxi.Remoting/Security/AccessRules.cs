@@ -36,7 +36,7 @@ public sealed class AccessRules
     /// <summary>No access control: every caller has all permissions, and this process has no token.</summary>
     public static AccessRules Off { get; } = new([], Rights.All, null);
 
-    /// <summary>Whether any users are defined. If not, every caller has all permissions.</summary>
+    /// <summary>Whether any users are defined. If not, <see cref="OpenAccess"/> applies.</summary>
     public bool IsOn => !_users.IsEmpty;
 
     /// <summary>The caller that presents neither a token nor a user's certificate.</summary>
@@ -49,6 +49,9 @@ public sealed class AccessRules
 
     /// <summary>The full path of the regular file that <see cref="OwnToken"/> came from, or null.</summary>
     internal string? OwnTokenFile { get; init; }
+
+    /// <summary>Whether the configuration gives callers without credentials a permission.</summary>
+    internal bool StatesAnonymous { get; init; }
 
     /// <summary>Whether etcd's <c>MemberList</c> needs no login.</summary>
     internal bool OpensMemberList { get; init; }

@@ -77,11 +77,12 @@ internal sealed partial class AccessSection(Config section, string source, Func<
 
         var anonymous = RightsOf(Root, access, "anonymous");
         var named = Entries($"{Root}.users", access.GetValueOrDefault("users"), null);
-        if (named.Count == 0 && anonymous != Rights.None)
+        if (named.Count == 0 && anonymous != Rights.None && (anonymous | Rights.Monitor) != OpenAccess.OfOtherMachines)
         {
+            // Replicas would be anonymous callers too, so no other list could be enforced.
             throw Wrong(
-                $"{Root}.anonymous has no effect without users, because every caller then has full access; "
-                + $"define a user in {Root}.users");
+                $"{Root}.anonymous must be [read, write] without users; "
+                + $"for other permissions, define a user for the replicas in {Root}.users");
         }
 
         if (named.Count > MaxUsers)
@@ -95,6 +96,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         var own = OwnToken(access, tokenFile, variable);
         return new AccessRules(users, anonymous, own.Token)
         {
+            StatesAnonymous = anonymous != Rights.None,
             OwnTokenFile = own.File is { } file && !Pipes.ContainsKey(file) ? Path.GetFullPath(file) : null,
             ReadAgain = () => new AccessSection(readSection?.Invoke() ?? section, source, readSection)
             {

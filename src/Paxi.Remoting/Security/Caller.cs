@@ -19,6 +19,9 @@ public sealed record Caller(string Name, Rights Rights)
 
     internal KeyGrants Keys { get; init; } = KeyGrants.None;
 
+    /// <summary>Replaces the usual advice in the refusal of an anonymous caller.</summary>
+    internal string? Advice { get; init; }
+
     internal bool HasKeyGrants => Keys.OnAnyKey != Rights.None;
 
     /// <summary><see cref="Rights"/>, and the permissions that the caller has for at least one key.</summary>
@@ -38,6 +41,7 @@ public sealed record Caller(string Name, Rights Rights)
         $"{Name} lacks the permission {(needed & ~Rights).ToString().ToLowerInvariant()}"
         + ((needed & ~Rights & Keys.OnAnyKey) != Rights.None ? " for all keys" : "")
         + (Name != AnonymousName ? $" (paxi.access.users.{Name}.{SettingFor(needed & ~Rights)})"
+            : Advice is not null ? $"; {Advice}"
             : subject is null ? "; present the token or certificate of a user who has it"
             : $"; the certificate {Refused.Line(string.Concat(subject.Take(MaxSubjectLength)))} matches no user "
                 + "(paxi.access.users.*.certificate)");

@@ -104,7 +104,8 @@ public sealed class AccessRulesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("anonymous = [read]", "no effect without users")]
+    [InlineData("anonymous = [read]", "must be [read, write] without users")]
+    [InlineData("anonymous = [read, write, members]", "must be [read, write] without users")]
     [InlineData("users.a { token = S }", "users.a.may is missing")]
     [InlineData("users.a { may = [read] }", "needs one of token")]
     [InlineData("users.a { token = \"\", may = [read] }", "needs one of token")]

@@ -343,6 +343,8 @@ public sealed class SettingsTests : ConfigurationFiles
         SetVariable("HOST_A", "a");
         SetVariable("HOST_B", "b");
         SetVariable("HOST_C", "c");
+        SetVariable("REPLICA_TOKEN", "of-replicas");
+        SetVariable("APP_TOKEN", "of-app");
         SetVariable("ZONE", "1");
         var root = new DirectoryInfo(AppContext.BaseDirectory);
         while (!File.Exists(Path.Combine(root.FullName, "Paxi.Akka.sln")))

@@ -22,6 +22,8 @@ public sealed class EnablingTlsTests
         await cluster.StartAsync(1);
         var (first, files, ports) = (cluster.Settings.Replicas[0], authority.Issue("node"), FreePorts.Take(2));
         var self = new ReplicaAddress(TestCluster.Id(2), first.Remote.WithPort(ports[0]), null);
+        var access = cluster.ConfigurationFile + ".access";
+        await File.WriteAllTextAsync(access, "paxi.access.anonymous = [read, write]");
         var options = new SettingsOverrides { Data = cluster.Data };
         await RunUntilAsync(self, options, Contact.HttpScheme, () => Task.FromResult(
             cluster.Console.ToString().Contains("1.2 votes:", StringComparison.Ordinal)));
@@ -51,7 +53,7 @@ public sealed class EnablingTlsTests
         {
             using var stop = new CancellationTokenSource();
             var run = NodeHost.RunJoiningAsync(
-            node, [], MachineSettings.Load(null, own), [new Contact(scheme, first.Rest!.Host, first.Rest.Port)],
+            node, [], MachineSettings.Load(access, own), [new Contact(scheme, first.Rest!.Host, first.Rest.Port)],
             cluster.Console, stop.Token);
             try
             {

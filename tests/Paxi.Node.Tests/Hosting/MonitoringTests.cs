@@ -47,7 +47,9 @@ public sealed partial class MonitoringTests
             .CreateSelfSigned(end.AddDays(-90), end);
         await File.WriteAllLinesAsync(path, [own.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem()]);
         var written = await File.ReadAllTextAsync(cluster.ConfigurationFile);
-        await File.WriteAllTextAsync(cluster.ConfigurationFile, written.Replace("akka.tcp", "akka.ssl.tcp"));
+        await File.WriteAllLinesAsync(
+            cluster.ConfigurationFile,
+            [written.Replace("akka.tcp", "akka.ssl.tcp"), "paxi.access.anonymous = [read, write]"]);
         var files = new SettingsOverrides { Certificate = path, Authority = path, Data = cluster.Data };
         await cluster.StartAsync(PaxiSettings.Load(cluster.ConfigurationFile, files), 1);
 

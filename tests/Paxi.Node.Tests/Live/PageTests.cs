@@ -57,6 +57,17 @@ public sealed class PageTests
         await cluster.PutAsync(2, "k", "both still run");
     }
 
+    [Fact]
+    public async Task A_node_that_does_not_answer_gets_no_fault()
+    {
+        using var system = Akka.Actor.ActorSystem.Create("silent", "akka { loglevel = OFF, stdout-loglevel = OFF }");
+        var silent = system.ActorOf(Akka.Actor.Props.Empty);
+
+        var refusal = await Paxi.Node.Live.PageEndpoint.WhyNoFaultsAsync(silent, TestCluster.Id(2));
+
+        Assert.Equal(503, refusal?.Code);
+    }
+
     private static async Task OnlyBrowsersGetThePageAsync(HttpClient http)
     {
         var page = await SendAsync(http, "GET", "/", ("Accept", "text/html,*/*"));

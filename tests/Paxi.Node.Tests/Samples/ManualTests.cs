@@ -77,6 +77,9 @@ public sealed partial class ManualTests
     {
         text = text.Replace("${ZONE}", "1", StringComparison.Ordinal)
             .Replace("${NODE_HOST}", "host", StringComparison.Ordinal);
+
+        // The files do not exist here, so their names serve as the tokens.
+        text = text.Replace("token-file =", "token =", StringComparison.Ordinal);
         var config = Akka.Configuration.ConfigurationFactory.ParseString(text);
         if (config.HasPath("paxi"))
         {

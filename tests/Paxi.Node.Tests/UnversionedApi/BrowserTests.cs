@@ -89,6 +89,36 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
     }
 
     [Theory]
+    [InlineData("GET /b6")]
+    [InlineData("PUT /b6")]
+    [InlineData("DELETE /b6")]
+    [InlineData("GET /v1/list/")]
+    [InlineData("GET /history?key=b6")]
+    [InlineData("GET /_paxi/browse?prefix=")]
+    [InlineData("GET /metrics")]
+    public async Task A_page_that_has_rebound_its_name_is_refused(string request)
+    {
+        var answer = await server.ExchangeAsync(
+            $"{request} HTTP/1.1\r\nHost: rebound.example:8080\r\n{Agent}X-Forwarded-Proto: https\r\n"
+            + "Content-Length: 0\r\nConnection: close\r\n\r\n");
+
+        Assert.Equal(403, answer.Code);
+    }
+
+    [Theory]
+    [InlineData("localhost:8080", Agent)]
+    [InlineData("replica-1.example", Agent)]
+    [InlineData("proxy.example", Agent + "Sec-Fetch-Site: none\r\nX-Forwarded-For: 192.0.2.7\r\n")]
+    [InlineData("any.name.example", "")]
+    public async Task Known_names_proxies_with_HTTPS_and_programs_can_read(string host, string headers)
+    {
+        var answer = await server.ExchangeAsync(
+            $"GET /b6 HTTP/1.1\r\nHost: {host}\r\n{headers}Connection: close\r\n\r\n");
+
+        Assert.Equal(200, answer.Code);
+    }
+
+    [Theory]
     [InlineData("/b1", "text/plain;charset=UTF-8")]
     [InlineData("/b1", "application/x-www-form-urlencoded")]
     [InlineData("/b1", "multipart/form-data; boundary=x")]

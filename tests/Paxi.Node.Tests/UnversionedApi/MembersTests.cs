@@ -65,7 +65,9 @@ public sealed class MembersTests(RestFixture server) : IClassFixture<RestFixture
         Assert.Equal(403, refused.Code);
         Assert.StartsWith("a request through a proxy is not local", refused.Body, StringComparison.Ordinal);
         Assert.Empty(server.Replica.Take());
-        Assert.Equal(200, (await server.SendAsync("GET", Change, headers: $"{header}\r\n")).Code);
+
+        // Without users, this also holds for a server with admin = on.
+        Assert.Equal(403, (await server.SendAsync("GET", Change, headers: $"{header}\r\n")).Code);
     }
 
     [Theory]

@@ -7,6 +7,7 @@ namespace Paxi.Processes.Tests.HostNames;
 public sealed class NameResolutionTests
 {
     private const string Server = "server --id 1.1";
+    private const string Settings = "paxi { journal = memory, access.anonymous = [read, write] }\n";
     private const string Ready = "ready after";
 
     [IsolatedTheory]
@@ -78,7 +79,7 @@ public sealed class NameResolutionTests
         await machine.RunAsync("members");
     }
 
-    private static string Cluster(params string[] hosts) => "paxi.journal = memory\n" + string.Concat(hosts.Select(
+    private static string Cluster(params string[] hosts) => Settings + string.Concat(hosts.Select(
         static (host, index) => $"""
             paxi.address."1.{index + 1}" = "akka.tcp://paxi@{host}:{4211 + index}"
             paxi.http-address."1.{index + 1}" = "http://{host}:{8211 + index}"

@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Net;
-using System.Net.NetworkInformation;
 using Akka.Actor;
 using Akka.Configuration;
+using Paxi.Remoting.Transport.Network;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Epochs;
@@ -53,7 +53,7 @@ public static class MemberChanges
     /// <param name="asker">The connection's remote address; null if it is unknown, which counts as remote.</param>
     public static bool Allows(this MemberChangeAccess access, IPAddress? asker) =>
         access == MemberChangeAccess.On
-        || (access == MemberChangeAccess.Local && asker is not null && IsOfThisMachine(asker));
+        || (access == MemberChangeAccess.Local && asker is not null && OwnMachine.Has(asker));
 
     /// <summary>Whether an actor may change the members.</summary>
     /// <param name="access">The result of <see cref="Read"/>.</param>
@@ -64,7 +64,7 @@ public static class MemberChanges
     /// <param name="ownHost">The host name or address that the replica advertises.</param>
     public static bool Allows(this MemberChangeAccess access, string? host, string? ownHost) =>
         access == MemberChangeAccess.On
-        || (access == MemberChangeAccess.Local && (host is null || IsOfThisMachine(host, ownHost)));
+        || (access == MemberChangeAccess.Local && (host is null || OwnMachine.Has(host, ownHost)));
 
     /// <summary>The error message for a refused request, which names the setting to change.</summary>
     public static string Refusal(this MemberChangeAccess access) => access == MemberChangeAccess.Off
@@ -89,40 +89,6 @@ public static class MemberChanges
             return true;
         }
 
-        // A remote message without a sender would appear to be local.
-        if (sender.IsNobody() || sender is DeadLetterActorRef)
-        {
-            return false;
-        }
-
-        return access.Allows(sender.Path.Address.Host, own.Host);
-    }
-
-    /// <summary>Names are never resolved, because that would block, and would let a DNS server decide.</summary>
-    private static bool IsOfThisMachine(string host, string? ownHost) =>
-        host.Equals(ownHost, StringComparison.OrdinalIgnoreCase)
-        || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
-        || (IPAddress.TryParse(host.Trim('[', ']'), out var address) && IsOfThisMachine(address));
-
-    private static bool IsOfThisMachine(IPAddress address)
-    {
-        var plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-        if (IPAddress.IsLoopback(plain))
-        {
-            return true;
-        }
-
-        try
-        {
-            // The addresses can change, and requests are rare, so nothing is cached.
-            return NetworkInterface.GetAllNetworkInterfaces()
-                .SelectMany(static one => one.GetIPProperties().UnicastAddresses)
-                .Any(own => own.Address.Equals(plain));
-        }
-        catch (NetworkInformationException)
-        {
-            // A sandbox may hide the interfaces. Only loopback then counts as local.
-            return false;
-        }
+        return access == MemberChangeAccess.Local && OwnMachine.Has(sender, own);
     }
 }

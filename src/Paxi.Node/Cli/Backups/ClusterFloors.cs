@@ -125,8 +125,15 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         string? refusal = null;
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < timeout;)
         {
-            var driver = cluster.Settings.Find(drivers[(int)(clock.Elapsed / s_turn) % drivers.Length]);
-            var answer = await cluster.Admin.AskAsync(driver, AdminCalls.RaiseFloors(wanted), cancellation);
+            var first = (int)(clock.Elapsed / s_turn) % drivers.Length;
+            var answer = await AdminClient.AskUntilAllowedAsync(
+                [.. drivers[first..], .. drivers[..first]],
+                id => cluster.Admin.AskAsync(cluster.Settings.Find(id), AdminCalls.RaiseFloors(wanted), cancellation));
+            if (answer.Kind == AnswerKind.Forbidden)
+            {
+                throw new DeniedException(answer.Problem!);
+            }
+
             refusal = answer.UnlessDenied().Kind == AnswerKind.Conflict ? answer.Problem : refusal;
             await Task.Delay(s_pollInterval, cancellation);
             var after = await ReadAsync(cluster, cancellation);

@@ -116,13 +116,13 @@ internal static class InitSubcommand
           # Each replica keeps its journal in a subdirectory. A relative path starts at the current directory.
           data = {{data}}
 
-          # on lets every client inject faults (paxi crash, drop, slow, flaky, partition). Use it only for experiments.
+          # on allows fault injection (paxi crash, drop, slow, flaky, partition). Use it only for experiments.
           admin = off
 
           # The voters, by ZONE.NODE, and where each listens for other replicas and for .NET and command-line clients.
           # Every replica needs the same list in the same order. On several hosts, start from seed nodes instead
-          # (docs/operations/deploy.md), and set up TLS and users first (docs/operations/security.md): without them,
-          # anyone who reaches a port has full access.
+          # (docs/operations/deploy.md), and set up TLS and users first (docs/operations/security.md). A replica that
+          # other machines can reach does not start until paxi.access says who may call it.
           address {
             "1.1" = "akka.tcp://paxi@127.0.0.1:4111"
             "1.2" = "akka.tcp://paxi@127.0.0.1:4112"

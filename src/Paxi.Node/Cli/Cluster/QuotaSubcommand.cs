@@ -30,7 +30,7 @@ internal static class QuotaSubcommand
             Notes =
             [
                 "A change needs a majority of the voters. Run the command on a replica's machine, "
-                + "unless the cluster sets paxi.epochs.changes = on or paxi.admin = on.",
+                + "unless the cluster has users and sets paxi.epochs.changes = on.",
                 "Exit status: 0 success, 1 not changed, 3 unknown whether the change will complete.",
             ],
         };

@@ -21,7 +21,7 @@ internal static class TransferLeaderSubcommand
             Notes =
             [
                 "The command finds the current leader and sends it the request. Run it on the leader's machine, unless "
-                + "the cluster sets paxi.epochs.changes = on or paxi.admin = on. A leader that gets SIGTERM transfers "
+                + "the cluster has users and sets paxi.epochs.changes = on. A leader that gets SIGTERM transfers "
                 + "its leadership automatically.",
                 "Exit status: 0 the replica is the leader, 1 nothing was changed, 2 ID is not a voter, 3 unknown "
                 + "whether the transfer will complete.",

@@ -14,15 +14,18 @@ internal sealed class MonitoringPaths(Backend backend, CallGuard guard, EtcdMetr
         """;
 
     private readonly HealthChecks _checks = new(backend.Probe, needsLeader: !backend.Access.ProposesAnywhere);
+    private readonly BrowserGuard _browsers = backend.Browsers;
 
     public async Task HandleAsync(HttpContext http)
     {
         var path = http.Request.Path.Value;
+        Caller? caller = null;
         try
         {
             if (guard.IsOn)
             {
-                guard.Check(http, path == "/metrics" ? new(Rights.Read | Rights.Monitor) : MethodAccess.Open);
+                var needed = path == "/metrics" ? new(Rights.Read | Rights.Monitor) : MethodAccess.Open;
+                caller = guard.Check(http, needed);
             }
         }
         catch (RpcException refusal) when (refusal.StatusCode == StatusCode.ResourceExhausted)
@@ -36,6 +39,12 @@ internal sealed class MonitoringPaths(Backend backend, CallGuard guard, EtcdMetr
             await Answers.TextAsync(
                 http, isUser ? StatusCodes.Status403Forbidden : StatusCodes.Status401Unauthorized,
                 "the metrics need the permission monitor; send a user's token as Authorization: Bearer TOKEN");
+            return;
+        }
+
+        if (caller is null or { Name: Caller.AnonymousName } && _browsers.RefuseHost(http.Request) is { } rebound)
+        {
+            await Answers.TextAsync(http, StatusCodes.Status403Forbidden, rebound);
             return;
         }
 

@@ -97,8 +97,11 @@ internal sealed class TrustPolicy
     /// is, regardless of its permissions. It is then never dialled, so it needs no server certificate and no open port.
     /// </summary>
     public bool IsCaller(Caller caller, AkkaHandshake handshake) => !caller.May(Rights.Replicate)
-        || (handshake.Origin.System == ActorNames.ClientSystem && AnswersWhereAsked
-            && (Tls is not null || Rules.IsOn || handshake.Cookie.Length > 0));
+        || (IsOwnClient(handshake) && (Tls is not null || Rules.IsOn || handshake.Cookie.Length > 0));
+
+    /// <summary>Whether an inbound peer is Paxi's own client, and gets its replies on the same connection.</summary>
+    public bool IsOwnClient(AkkaHandshake handshake) =>
+        handshake.Origin.System == ActorNames.ClientSystem && AnswersWhereAsked;
 
     /// <summary>
     /// Whether this system only ever replies to an inbound peer, and so never has to dial it. An application that

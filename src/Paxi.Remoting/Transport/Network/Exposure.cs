@@ -3,11 +3,13 @@ using System.Net;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Remoting.Configuration;
+using Paxi.Remoting.Security;
 using Paxi.Remoting.Transport.Network;
+using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Security;
 
-/// <summary>Detects replicas that listen on the network without TLS or access control.</summary>
+/// <summary>Checks at the start of a replica who can reach its ports, and what protects them.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Exposure
 {
@@ -26,22 +28,14 @@ public static class Exposure
     {
         ArgumentNullException.ThrowIfNull(settings);
         ArgumentNullException.ThrowIfNull(akka);
-        var bound = akka.IsEmpty ? null : akka.GetString(BindKey) is "" ? "0.0.0.0" : akka.GetString(BindKey);
-        // A container may map the announced port to a different local one.
-        int? inner = !akka.IsEmpty && ushort.TryParse(akka.GetString(PortKey), out var number) && number > 0
-            ? number
-            : null;
-        var open = replicas.SelectMany(replica => Ports(replica, bound, inner))
+        var open = Ports(replicas, akka)
             .Where(port => !IsLoopback(port.Host) && !(port.HasTls && settings.Access.IsOn)).ToList();
         if (open.Count == 0)
         {
             return null;
         }
 
-        var places = string.Join(
-            ", ", open.Take(2).Select(static port => $"{SocketSettings.Bracketed(port.Host)}:{port.Port}"))
-            + (open.Count > 2 ? $" and {open.Count - 2} more" : "");
-        return $"listens at {places} " + (settings.Access.IsOn, open.TrueForAll(static port => port.HasTls)) switch
+        return $"listens at {Show(open)} " + (settings.Access.IsOn, open.TrueForAll(static port => port.HasTls)) switch
         {
             (true, _) => "without TLS: tokens and values can be read and changed in transit; set paxi.tls",
             (false, true) => "without access control: anyone who can connect has full access; set paxi.access",
@@ -49,19 +43,54 @@ public static class Exposure
         } + " (docs/operations/security.md)";
     }
 
-    private static IEnumerable<(string Host, int? Port, bool HasTls)> Ports(
-        ReplicaAddress replica, string? bound, int? inner)
+    /// <summary>Refuses a port that would serve unknown callers, unless the configuration asks for that.</summary>
+    /// <inheritdoc cref="Warning" path="/param"/>
+    /// <exception cref="ConfigurationException">The message gives the lines to add.</exception>
+    internal static void Check(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas, Config akka)
     {
-        var remote = replica.Remote;
-        yield return (bound ?? remote.Host, inner ?? remote.Port, remote.Protocol == ReplicaAddresses.Secure);
-        if (replica.Rest is { } rest)
+        var isStated = settings.Access.StatesAnonymous
+            || Environment.GetEnvironmentVariable(OpenAccess.Variable) == "read,write";
+        if (settings.Access.IsOn || isStated)
         {
-            yield return (rest.Host, rest.Port, rest.Scheme == Uri.UriSchemeHttps);
+            return;
         }
 
-        if (replica.Etcd is { } etcd)
+        // With TLS, Akka.Remote demands a certificate. The other ports must not undo that, even on loopback.
+        var hasTls = settings.Tls is not null;
+        var open = Ports(replicas, akka).Where(port => hasTls ? !port.IsRemoting : !IsLoopback(port.Host)).ToList();
+        if (open.Count == 0)
         {
-            yield return (etcd.Host, etcd.Port, etcd.Scheme == Uri.UriSchemeHttps);
+            return;
+        }
+
+        var callers = hasTls ? "callers without a certificate" : "other machines";
+        throw new ConfigurationException(
+            $"{callers} could use {Show(open)}, but paxi.access does not say who may call. Define users, as in "
+            + "paxi.access { token-file = FILE, users.replicas { token-file = FILE, may = [replicate] } } "
+            + $"(docs/operations/security.md). If you trust everyone who can connect, add {OpenAccess.Setting} "
+            + $"instead ({settings.Source})");
+    }
+
+    private static string Show(List<Port> ports) =>
+        string.Join(", ", ports.Take(2).Select(static port => $"{SocketSettings.Bracketed(port.Host)}:{port.Number}"))
+        + (ports.Count > 2 ? $" and {ports.Count - 2} more" : "");
+
+    private static IEnumerable<Port> Ports(IEnumerable<ReplicaAddress> replicas, Config akka)
+    {
+        var bound = akka.IsEmpty ? null : akka.GetString(BindKey) is "" ? "0.0.0.0" : akka.GetString(BindKey);
+        // A container may map the announced port to a different local one.
+        int? inner = !akka.IsEmpty && ushort.TryParse(akka.GetString(PortKey), out var number) && number > 0
+            ? number
+            : null;
+        foreach (var replica in replicas)
+        {
+            var remote = replica.Remote;
+            var isSecure = remote.Protocol == ReplicaAddresses.Secure;
+            yield return new Port(bound ?? remote.Host, inner ?? remote.Port, isSecure, IsRemoting: true);
+            foreach (var url in new[] { replica.Rest, replica.Etcd }.OfType<Uri>())
+            {
+                yield return new Port(url.Host, url.Port, url.Scheme == Uri.UriSchemeHttps, IsRemoting: false);
+            }
         }
     }
 
@@ -69,4 +98,6 @@ public static class Exposure
     private static bool IsLoopback(string host) =>
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address));
+
+    private sealed record Port(string Host, int? Number, bool HasTls, bool IsRemoting);
 }

@@ -8,6 +8,11 @@ namespace Paxi.Processes.Tests.Robustness;
 /// <summary>The replicas, their configuration file, and what the model expects of them.</summary>
 internal sealed class ClusterUnderTest : IRestCluster
 {
+    /// <summary>The test administers the replicas from the host of the clients, which needs users.</summary>
+    public const string Access = """
+        paxi.access { token = robust, users.replicas { token = robust, may = [replicate] }, anonymous = [replicate] }
+        """;
+
     private readonly string _settings;
     private string? _clusterId;
 
@@ -94,6 +99,9 @@ internal sealed class ClusterUnderTest : IRestCluster
 
     public string ConfigurationFile => Sandbox.PathOf("cluster.hocon");
 
+    /// <summary>For a replica that takes all other settings from the cluster.</summary>
+    private string AccessFile => Sandbox.PathOf("access.hocon");
+
     public Replica this[string id] => Listed.Single(replica => replica.Id == id);
 
     public string Id(int index) => Listed[index].Id;
@@ -104,6 +112,7 @@ internal sealed class ClusterUnderTest : IRestCluster
     public async Task BootstrapAsync(bool hasOwnFiles)
     {
         await Disk.CompileAsync(Sandbox);
+        await File.WriteAllTextAsync(AccessFile, Access);
         WriteConfiguration();
         foreach (var replica in Listed)
         {
@@ -131,7 +140,8 @@ internal sealed class ClusterUnderTest : IRestCluster
     /// <summary>The options with which a replica joins from a machine that no file lists.</summary>
     public string[] JoinOptions(Replica replica) => JoinOptions(replica, Sandbox.UsesSeedNodes
         ? ServerOptions
-        : ["--address", replica.Machine.Address, "--http-address", replica.Machine.HttpAddress]);
+        : ["--config", AccessFile,
+            "--address", replica.Machine.Address, "--http-address", replica.Machine.HttpAddress]);
 
     /// <summary>Adds <c>--join</c> to the options, unless seed nodes make it unnecessary.</summary>
     public string[] JoinOptions(Replica replica, string[] options) =>
@@ -271,7 +281,7 @@ internal sealed class ClusterUnderTest : IRestCluster
             ? [SeedNodeFile.Settings(replicas.Select(replica => replica.Machine))]
             : replicas.Select(replica =>
                 (replica.Machine with { Address = replica.Machine.AdvertisedIn(Sandbox) }).Settings(replica.Id));
-        File.WriteAllLines(next, [_settings, .. addresses]);
+        File.WriteAllLines(next, [_settings, Access, .. addresses]);
         File.Move(next, file, overwrite: true);
     }
 }

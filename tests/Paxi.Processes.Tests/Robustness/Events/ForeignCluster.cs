@@ -63,7 +63,8 @@ internal sealed class ForeignCluster(int size, int zone, string? displaced) : Cl
     private string[] Configure(Round round)
     {
         var file = round.Sandbox.PathOf("foreign.hocon");
-        File.WriteAllLines(file, _machines.Select((machine, index) => machine.Settings(Id(index))));
+        File.WriteAllLines(
+            file, [ClusterUnderTest.Access, .. _machines.Select((machine, index) => machine.Settings(Id(index)))]);
         return
         [
             "--config", file, "--data", _machines[0].Data, "--algorithm", round.Cluster.Topology.Protocol,

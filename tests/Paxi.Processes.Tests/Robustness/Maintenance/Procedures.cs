@@ -87,7 +87,7 @@ internal sealed class UpdateFiles(string[] ids) : ClusterEvent($"update the file
         foreach (var replica in ids.Select(id => round.Cluster[id]))
         {
             var file = round.Cluster.WriteOwnFile(replica);
-            replica.Options = replica.Options.Contains("--config") ? file : round.Cluster.JoinOptions(replica);
+            replica.Options = replica.Options.Contains("--address") ? round.Cluster.JoinOptions(replica) : file;
         }
 
         return Task.CompletedTask;
