@@ -126,7 +126,8 @@ internal static class PaxiCommandLine
     public static RootCommand Create(CliContext context) => Create(
         context,
         [
-            .. RunSubcommands.Create(context), .. StoreSubcommands.Create(context), ImportSubcommand.Create(context),
+            .. RunSubcommands.Create(context), .. StoreSubcommands.Create(context),
+            ExportSubcommands.Export(context), ImportSubcommand.Create(context),
             ShellSubcommand.Create(context, new ShellCommands(Create, RunAsync)), .. StatusSubcommands.Create(context),
             .. HistorySubcommands.Create(context),
             .. MemberSubcommands.Create(context), TransferLeaderSubcommand.Create(context),

@@ -119,6 +119,9 @@ public sealed class JournalReplay
             var (value, lease) = store.Newest(key);
             return (KeyEncoding.GetString(key.Span), value, lease);
         }));
+
+    /// <summary>Only a replay with a single store has leases that keys can share.</summary>
+    internal TimeSpan TimeToLiveOf(long lease) => _stores[0].TimeToLiveOf(lease);
 }
 
 /// <summary>

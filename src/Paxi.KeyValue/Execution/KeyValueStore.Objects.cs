@@ -207,6 +207,18 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         return (versions.Newest.ToArray(), _mvcc?.StateOf(number).Metadata.Lease ?? RecordOf(key).Metadata.Lease);
     }
 
+    /// <summary>The time to live that a lease was granted; zero if there is no such lease.</summary>
+    internal TimeSpan TimeToLiveOf(long lease)
+    {
+        if (_mvcc is null)
+        {
+            return KeyLeases.TimeToLiveOf(lease);
+        }
+
+        var number = _mvcc.Leases.Find(lease);
+        return TimeSpan.FromTicks(number < 0 ? 0 : _mvcc.Leases[number].TimeToLive);
+    }
+
     /// <inheritdoc/>
     public void OrderEachObject() => (_maxContentBytes, _hasNoOrder) = (long.MaxValue, true);
 

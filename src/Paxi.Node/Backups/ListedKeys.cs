@@ -35,7 +35,7 @@ internal sealed class ListedKeys : IDisposable
     }
 
     public static ExportedKey ToExported(StoreEntry entry) =>
-        new(entry.Key, entry.Value.ToArray(), entry.Lease != 0) { Lease = entry.Lease, Revision = entry.ModRevision };
+        new(entry.Key, entry.Value.ToArray(), SavedLease.OfSingleKey(entry.Lease)) { Revision = entry.ModRevision };
 
     /// <exception cref="PaxiFailedException">Too few replicas have listed their keys.</exception>
     /// <exception cref="DeniedException">The caller may not read.</exception>
@@ -109,7 +109,7 @@ internal sealed class ListedKeys : IDisposable
 
             if (reply.Outcome == Outcome.Done)
             {
-                return reply.Value is { } value ? new ExportedKey(get.Key, value.ToArray(), IsLeased: false) : null;
+                return reply.Value is { } value ? new ExportedKey(get.Key, value.ToArray()) : null;
             }
 
             cancellation.ThrowIfCancellationRequested();

@@ -7,8 +7,8 @@ using Paxi.Node.Export;
 namespace Paxi.Node.Backups;
 
 /// <summary>
-/// Reads all keys of a store that has no common revision. It prefers scans, because a read of a single key counts for
-/// the steal policy, so regular backups would move every rarely used key to their zone. If the protocol or the release
+/// Reads the keys of a store that has no common revision. It prefers scans, because a read of a single key counts for
+/// the steal policy, so regular backups would move every rarely used key to their zone. If the protocol
 /// has no scans, or a page fails, the remaining keys come from <see cref="ListedKeys"/>.
 /// </summary>
 /// <param name="scan">Reads one page; null if the store is known to refuse that.</param>
@@ -16,6 +16,8 @@ namespace Paxi.Node.Backups;
 internal sealed class PerKeyReader(
     Func<Scan, Task<ScanResult>>? scan, Func<KeyRange, IAsyncEnumerable<ExportedKey>> readListed)
 {
+    public KeyRange Range { get; init; } = KeyRange.All;
+
     public bool HasScans => scan is not null;
 
     /// <summary>The highest revision of the keys that have been read.</summary>
@@ -25,7 +27,7 @@ internal sealed class PerKeyReader(
     /// <exception cref="PaxiException">The keys could not be listed or read.</exception>
     public async IAsyncEnumerable<ExportedKey> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        var rest = KeyRange.All;
+        var rest = Range;
         while (await TryScanAsync(rest, cancellation) is { } page)
         {
             foreach (var entry in page.Entries)

@@ -5,7 +5,7 @@ namespace Paxi.Node.Export;
 /// <code>
 /// {"paxi_export":1,"revision":7}
 /// {"key":"a","value":"text"}
-/// {"key_base64":"Yv0=","value_base64":"/w==","lease":"1f"}
+/// {"key_base64":"Yv0=","value_base64":"/w==","lease":"1f","ttl":60}
 /// {"end":true,"count":2}
 /// </code>
 /// A sealed file has <c>"checksum":"sha256"</c> in its first line, and ends with <see cref="Padding"/> and its hash.
@@ -50,6 +50,9 @@ internal static class ExportFile
 /// <param name="Leased">The number of keys that had a lease.</param>
 internal sealed record ExportSummary(long Revision, long Keys, long Leased)
 {
+    /// <summary>How many keys a reader has found with <see cref="ExportedKey.LacksTimeToLive"/>.</summary>
+    public long WithoutTimeToLive { get; init; }
+
     /// <summary>The number of bytes written, including the last line.</summary>
     public long Bytes { get; init; }
 

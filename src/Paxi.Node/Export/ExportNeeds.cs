@@ -7,7 +7,7 @@ using Paxi.Shared;
 
 namespace Paxi.Node.Export;
 
-/// <summary>The features and space that a cluster needs to import a file. Keys with a lease are not imported.</summary>
+/// <summary>The features and space that a cluster needs to import a file.</summary>
 internal sealed class ExportNeeds
 {
     public const string OffsetKey = "%offset";
@@ -17,9 +17,12 @@ internal sealed class ExportNeeds
 
     private readonly HashSet<string> _journals = new(StringComparer.Ordinal);
     private readonly HashSet<string> _unfinished = new(StringComparer.Ordinal);
+    private readonly HashSet<long> _leases = [];
     private (string First, long Count)? _large;
 
     public long Keys { get; private set; }
+
+    public long Leases => _leases.Count;
 
     public long NameBytes { get; private set; }
 
@@ -44,7 +47,7 @@ internal sealed class ExportNeeds
     {
         if (entry.IsLeased)
         {
-            return;
+            _leases.Add(entry.Lease.Id);
         }
 
         var nameBytes = KeyEncoding.GetByteCount(entry.Key);

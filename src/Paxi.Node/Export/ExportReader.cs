@@ -1,8 +1,11 @@
+using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Node.Export;
 
@@ -51,14 +54,19 @@ internal sealed class ExportReader(Stream source)
 
         using var lines = new ExportLines(source);
         var (revision, isSealed) = Parse(lines, ReadHeader, isHeader: true);
-        var (keys, leased) = (0L, 0L);
-        while (Parse(lines, line => ReadEntry(line, keys), isHeader: false) is { } entry)
+        var (keys, leased, withoutTimeToLive) = (0L, 0L, 0L);
+        while (Parse(lines, line => ReadEntry(line, keys, revision), isHeader: false) is { } entry)
         {
             (keys, leased) = (keys + 1, leased + (entry.IsLeased ? 1 : 0));
+            withoutTimeToLive += entry.LacksTimeToLive ? 1 : 0;
             yield return entry;
         }
 
-        _summary = new ExportSummary(revision, keys, leased) { HasChecksum = lines.CheckRest(isSealed) };
+        _summary = new ExportSummary(revision, keys, leased)
+        {
+            HasChecksum = lines.CheckRest(isSealed),
+            WithoutTimeToLive = withoutTimeToLive,
+        };
     }
 
     /// <param name="read">Throws a <see cref="FormatException"/> with the cause.</param>
@@ -127,7 +135,7 @@ internal sealed class ExportReader(Stream source)
     }
 
     /// <returns>Null for the last line.</returns>
-    private ExportedKey? ReadEntry(JsonElement line, long before)
+    private ExportedKey? ReadEntry(JsonElement line, long before, long revision)
     {
         if ((Find(line, "key") ?? Find(line, "key_base64")) is null && Find(line, "end") is not null)
         {
@@ -148,18 +156,61 @@ internal sealed class ExportReader(Stream source)
         }
 
         return value.Length <= KeyValueStore.MaxLargeValueBytes
-            ? new ExportedKey(KeyEncoding.GetString(key), value, IsLeased(line))
+            ? new ExportedKey(KeyEncoding.GetString(key), value, ReadLease(line, revision))
             : throw new FormatException(
                 $"a value has at most {KeyValueStore.MaxLargeValueBytes} bytes, and this one has {value.Length}");
     }
 
     /// <summary>Files that are converted from etcd's JSON have null, 0 or an empty string for no lease.</summary>
-    private static bool IsLeased(JsonElement line) => Find(line, "lease") switch
+    private static SavedLease ReadLease(JsonElement line, long revision)
     {
-        null => false,
-        { ValueKind: JsonValueKind.Number } number => !number.TryGetDouble(out var id) || id != 0,
-        _ => Text(line, "lease").AsSpan().ContainsAnyExcept('0'),
-    };
+        var id = Find(line, "lease") switch
+        {
+            null => 0,
+            { ValueKind: JsonValueKind.Number } number => IdOf(number),
+            _ => IdOf(Text(line, "lease")),
+        };
+        if (id == 0)
+        {
+            return default;
+        }
+
+        if (Find(line, "ttl") is null)
+        {
+            var isOfSingleKey = revision == 0 && Require(line, "lease").ValueKind == JsonValueKind.String;
+            return isOfSingleKey ? SavedLease.OfSingleKey(id) : new(id, TimeSpan.Zero);
+        }
+
+        var (seconds, max) = (Number(line, "ttl"), (long)StoreLimits.MaxTimeToLive.TotalSeconds);
+        return seconds >= 1 && seconds <= max
+            ? new(id, TimeSpan.FromSeconds(seconds))
+            : throw new FormatException($"\"ttl\" must be from 1 to {max} seconds");
+    }
+
+    private static long IdOf(JsonElement number)
+    {
+        if (number.TryGetInt64(out var id))
+        {
+            return id;
+        }
+
+        return number.TryGetDouble(out var rounded) && rounded == 0 ? 0 : HashOf(number.GetRawText());
+    }
+
+    private static long IdOf(string text)
+    {
+        if (!text.AsSpan().ContainsAnyExcept('0'))
+        {
+            return 0;
+        }
+
+        var isHexadecimal = long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var id);
+        return isHexadecimal ? id : HashOf(text);
+    }
+
+    /// <summary>An ID in another notation only has to tell the leases apart.</summary>
+    private static long HashOf(string id) =>
+        (BitConverter.ToInt64(SHA256.HashData(Encoding.UTF8.GetBytes(id))) & long.MaxValue) | 1;
 
     private static byte[] Bytes(JsonElement line, string textName, string base64Name)
     {
@@ -241,11 +292,12 @@ internal sealed class ExportReader(Stream source)
         : FormatException(cause + """; an export begins with a line such as {"paxi_export":1,"revision":7}""");
 }
 
-/// <param name="IsLeased">Whether the key was attached to a lease.</param>
-internal sealed record ExportedKey(string Key, byte[] Value, bool IsLeased)
+internal sealed record ExportedKey(string Key, byte[] Value, SavedLease Lease = default)
 {
-    /// <summary>The ID of the lease, for a writer; a reader leaves it 0.</summary>
-    public long Lease { get; init; }
+    public bool IsLeased => Lease.Id != 0;
+
+    /// <summary>Whether the user must choose its time to live. That of a lock only delays the next holder.</summary>
+    public bool LacksTimeToLive => IsLeased && Lease.TimeToLive == TimeSpan.Zero && !LockWrites.IsLockLease(Lease.Id);
 
     /// <summary>The revision of its last write, if a backup knows it. The file does not store it.</summary>
     public long Revision { get; init; }

@@ -29,7 +29,12 @@ internal sealed class ExportSource(FileStream file) : IDisposable
         return Check(file, Needs.Add);
     }
 
-    public IEnumerable<ExportedKey> Entries()
+    /// <summary>A lease starts to expire when it is granted, so the keys with a lease come last.</summary>
+    public IEnumerable<ExportedKey> Entries() => Needs.Leases == 0
+        ? Read()
+        : Read().Where(static entry => !entry.IsLeased).Concat(Read().Where(static entry => entry.IsLeased));
+
+    private IEnumerable<ExportedKey> Read()
     {
         file.Position = 0;
         using var text = ExportEncodings.Decode(file);

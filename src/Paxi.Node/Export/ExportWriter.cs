@@ -43,7 +43,7 @@ internal sealed class ExportWriter
 
     public BackupLimits? Limits { get; init; }
 
-    public Task AddAsync(string key, ReadOnlyMemory<byte> value, long lease, CancellationToken cancellation)
+    public Task AddAsync(string key, ReadOnlyMemory<byte> value, SavedLease lease, CancellationToken cancellation)
     {
         Line(json =>
         {
@@ -66,12 +66,17 @@ internal sealed class ExportWriter
                 json.WriteBase64String("value_base64", value.Span);
             }
 
-            if (lease != 0)
+            if (lease.Id != 0)
             {
-                json.WriteString("lease", $"{lease:x}");
+                json.WriteString("lease", $"{lease.Id:x}");
+            }
+
+            if (lease.TimeToLive > TimeSpan.Zero)
+            {
+                json.WriteNumber("ttl", (long)Math.Ceiling(lease.TimeToLive.TotalSeconds));
             }
         });
-        (_count, _leased) = (_count + 1, _leased + (lease == 0 ? 0 : 1));
+        (_count, _leased) = (_count + 1, _leased + (lease.Id == 0 ? 0 : 1));
         return _unwritten.WrittenCount < FlushBytes ? Task.CompletedTask : WriteAsync(cancellation);
     }
 

@@ -18,28 +18,24 @@ internal delegate IAsyncEnumerable<RangeSnapshotPage> RangeSnapshotSource(
 /// <summary>
 /// Writes the keys of one revision as an <see cref="ExportFile"/>. A range of more than one page comes from a
 /// <see cref="RangeSnapshotSource"/>, which needs no history. If that fails, a scan takes over, which works with any
-/// replica for as long as the history has its revision. Without a total order there is only the scan, and the revision
-/// is 0.
+/// replica for as long as the history has its revision.
 /// </summary>
 /// <param name="to">Only its asynchronous methods are used.</param>
 internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource snapshots, Stream to, bool isSealed)
 {
     private ExportWriter? _file;
+    private LeaseLookup? _leases;
 
     public BackupLimits? Limits { get; init; }
 
     /// <exception cref="PaxiException">A page was not read; what was written has no last line.</exception>
     public async Task<ExportSummary> WriteAsync(Scan scan, CancellationToken cancellation)
     {
+        _leases = new LeaseLookup(client, scan.Timeout, cancellation);
         var first = await FirstPageAsync(scan, cancellation);
         if (!first.HasMore)
         {
             await AddAsync(first, cancellation);
-        }
-        else if (first.Revision == 0)
-        {
-            await AddAsync(first, cancellation);
-            await ScanAsync(scan with { Range = scan.Range.After(first.Entries[^1].Key) }, "", cancellation);
         }
         else if (await CopySnapshotAsync(scan, first.Revision, cancellation) is var (rest, problem))
         {
@@ -55,9 +51,8 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
     {
         try
         {
-            // A file with a checksum serves as an etcd snapshot, so it must have a single revision.
             var page = await client.ScanPageAsync(scan, cancellation);
-            return page.Revision > 0 || !isSealed ? page : throw new StoreRefusedException(new Reply
+            return page.Revision > 0 ? page : throw new StoreRefusedException(new Reply
             {
                 Outcome = Outcome.Failed,
                 Error = "the protocol has no total order, which a snapshot of one instant needs",
@@ -93,12 +88,7 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
             }
 
             var page = pages.Current;
-            _file ??= new ExportWriter(to, page.Revision, isSealed) { Limits = Limits };
-            foreach (var (key, value, lease) in page.Entries)
-            {
-                await _file.AddAsync(key, value, lease, cancellation);
-            }
-
+            await AddAsync(page.Revision, page.Entries, cancellation);
             isInOrder &= page.IsInOrder;
             var range = page.Entries is [.., var last] ? rest.Range.After(last.Key) : rest.Range;
             rest = rest with { Revision = page.Revision, Range = range };
@@ -128,12 +118,18 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
         }
     }
 
-    private async Task AddAsync(ScanResult page, CancellationToken cancellation)
+    private Task AddAsync(ScanResult page, CancellationToken cancellation) => AddAsync(
+        page.Revision,
+        [.. page.Entries.Select(static entry => new RangeSnapshotEntry(entry.Key, entry.Value, entry.Lease))],
+        cancellation);
+
+    private async Task AddAsync(
+        long revision, IReadOnlyList<RangeSnapshotEntry> entries, CancellationToken cancellation)
     {
-        _file ??= new ExportWriter(to, page.Revision, isSealed) { Limits = Limits };
-        foreach (var entry in page.Entries)
+        _file ??= new ExportWriter(to, revision, isSealed) { Limits = Limits };
+        foreach (var (entry, lease) in entries.Zip(await _leases!.FindAsync(entries)))
         {
-            await _file.AddAsync(entry.Key, entry.Value, entry.Lease, cancellation);
+            await _file.AddAsync(entry.Key, entry.Value, lease, cancellation);
         }
     }
 }

@@ -79,7 +79,7 @@ public sealed class AtTests : CommandLineSpec
 
     [Fact]
     [Trait("Category", "processes")]
-    public async Task A_restore_into_wpaxos_through_a_forwarded_port_warns_about_fences()
+    public async Task A_restore_into_wpaxos_through_a_forwarded_port_fails_because_fences_could_repeat()
     {
         var inside = FreePorts.Take(1)[0];
         await using var source = new TestCluster(1, "journal = memory");
@@ -92,8 +92,8 @@ public sealed class AtTests : CommandLineSpec
 
         var restored = await RunAsync($"restore {backup} --overwrite --timeout 100 --at 127.0.0.1:{inside}");
 
-        Assert.Contains("fences may repeat", restored.Error, StringComparison.Ordinal);
-        Assert.Equal(0, restored.Status);
+        Assert.Matches("^1 .*without effect: .*cannot be raised", $"{restored.Status} {restored.Error}");
+        Assert.Equal("", (await RunAsync($"get k --timeout 100 --at 127.0.0.1:{inside}")).Out);
     }
 
     [Fact]

@@ -64,14 +64,14 @@ public sealed class BackupOriginTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("restore --overwrite", 0, 1)]
-    [InlineData("import", 0, 1)]
-    [InlineData("restore --overwrite", 7, 0)]
-    public async Task A_binary_key_stops_the_whole_file_unless_it_is_skipped(string verb, int lease, int status)
+    [InlineData("restore --overwrite", 0)]
+    [InlineData("import", 0)]
+    [InlineData("restore --overwrite --ttl 60", 7)]
+    public async Task A_binary_key_stops_the_whole_file(string verb, int lease)
     {
-        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("m2paxos"));
         Cluster.Store = replica.Client;
-        Cluster.RunWithoutFloors("wpaxos");
+        Cluster.RunWithoutFloors("m2paxos");
         var file = Write("file", $$"""
             {"paxi_export":1,"revision":0}
             {"key":"a","value":"v"}
@@ -79,7 +79,7 @@ public sealed class BackupOriginTests : CommandLineSpec
             {"end":true,"count":2}
             """);
         var ran = await RunAsync([.. verb.Split(' '), file, "--config", ConfigurationFile]);
-        Assert.Equal((status, status == 0 ? "v" : null), (ran.Status, await replica.Client.GetStringAsync("a")));
-        Assert.Equal(status == 1, ran.Error.Contains("use a cluster of paxos", StringComparison.Ordinal));
+        Assert.Equal((1, null), (ran.Status, await replica.Client.GetStringAsync("a")));
+        Assert.Contains("use a cluster of paxos", ran.Error, StringComparison.Ordinal);
     }
 }

@@ -168,9 +168,9 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
         Assert.Equal(2, (await RunAsync("get big/ --prefix --limit 2 --json")).Json.GetProperty("entries").GetArrayLength());
 
         await Client.DeleteRangeAsync(KeyRange.All);
-        Assert.Equal("imported 205; skipped 1 with a lease\n", (await RunAsync("import", file)).Out);
+        Assert.Equal("imported 206\n", (await RunAsync("import", file)).Out);
         var found = await Client.ScanAsync("").ToDictionaryAsync(static entry => entry.Key);
-        Assert.Equal(205, found.Count);
+        Assert.Equal(206, found.Count);
         Assert.All(stored, entry => Assert.True(found[entry.Key].Value.Span.SequenceEqual(entry.Value), entry.Key));
     }
 

@@ -50,7 +50,7 @@ public sealed class ExportPropertyTests
     private static byte[] Write((string Key, byte[] Value, bool IsLeased)[] entries, bool hasChecksum)
     {
         var keys = entries.Select(static entry =>
-            new ExportedKey(entry.Key, entry.Value, entry.IsLeased) { Lease = entry.IsLeased ? 31 : 0 });
+            new ExportedKey(entry.Key, entry.Value, entry.IsLeased ? new(31, TimeSpan.FromHours(1)) : default));
         using var file = new MemoryStream();
         ExportFile.WriteAsync(keys.ToAsyncEnumerable(), file, hasChecksum, default).GetAwaiter().GetResult();
         if (hasChecksum)

@@ -41,18 +41,17 @@ public sealed class InterferenceTests
         Assert.InRange((await _client.GetEntryAsync("k"))!.ModRevision, saved + 3, long.MaxValue);
     }
 
-    /// <summary>A replica of 0.2.0 that refuses a bump after it was sent twice causes this outcome.</summary>
     [Fact]
     [Trait("Category", "processes")]
-    public async Task A_restore_warns_and_writes_the_keys_when_the_outcome_of_the_bump_stays_unknown()
+    public async Task A_restore_writes_nothing_when_the_outcome_of_the_bump_stays_unknown()
     {
         await BackUpAsync();
         await _client.DeleteRangeAsync(KeyRange.All);
         _interceptor.Answer = static command => command is BumpRevision ? TimedOut(Outcome.Unknown) : null;
 
         var run = await RunAsync($"restore {PathOf("file")}");
-        Assert.Equal((0, "restored 1 key\n"), (run.Status, run.Out));
-        Assert.Contains("run `paxi bump-revision`", run.Error, StringComparison.Ordinal);
+        Assert.Matches("^1 .*without effect: .*cannot be raised", $"{run.Status} {run.Error}");
+        Assert.Null(await _client.GetEntryAsync("k"));
     }
 
     [Theory]
@@ -93,7 +92,7 @@ public sealed class InterferenceTests
     [Theory]
     [InlineData("restore")]
     [InlineData("import")]
-    public async Task A_denied_restore_that_wrote_nothing_reports_only_the_denial(string verb)
+    public async Task A_restore_that_may_not_raise_the_revisions_writes_nothing(string verb)
     {
         await BackUpAsync();
         await _client.DeleteRangeAsync(KeyRange.All);
@@ -101,38 +100,18 @@ public sealed class InterferenceTests
         _interceptor.Answer = command => command switch
         {
             GetStoreStatus => Task.FromResult(empty),
-            BumpRevision or Set or Conditional => Denied(),
+            BumpRevision => Denied(),
             _ => null,
         };
 
         var run = await RunAsync($"{verb} {PathOf("file")}");
 
         Assert.Equal(1, run.Status);
-        Assert.Matches($"^paxi {verb}: stopped after 0 of 1 keys?: denied\n$", run.Error);
+        Assert.Matches($"^paxi {verb}: .*cannot be raised.*: denied; .*permission members\n$", run.Error);
+        Assert.Null(await _client.GetEntryAsync("k"));
 
         async Task<StoreStatus> StatusOfNewStoreAsync() =>
             (StoreStatus)(await _client.SendAsync(new GetStoreStatus())).Store! with { Revision = 1 };
-    }
-
-    [Fact]
-    public async Task An_import_whose_marker_may_be_written_warns_of_the_revisions()
-    {
-        await _client.SetAsync("shop/cart/highest", "0000000000000000001");
-        await BackUpAsync();
-        await _client.DeleteRangeAsync(KeyRange.All);
-        var status = (StoreStatus)(await _client.SendAsync(new GetStoreStatus())).Store!;
-        var empty = new Reply { Outcome = Outcome.Done, Store = status with { Revision = 1 } };
-        _interceptor.Answer = command => command switch
-        {
-            GetStoreStatus => Task.FromResult(empty),
-            BumpRevision => Denied(),
-            Set => TimedOut(Outcome.Unknown),
-            _ => null,
-        };
-
-        var run = await RunAsync($"import {PathOf("file")}");
-
-        Assert.Contains("run `paxi bump-revision`", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -144,11 +123,11 @@ public sealed class InterferenceTests
         await BackUpAsync();
         await _client.DeleteRangeAsync(KeyRange.All);
         _interceptor.Answer = static command =>
-            command is BumpRevision or Set { Key: "k" or "shop/cart/highest" } ? Denied() : null;
+            command is Set { Key: "k" or "shop/cart/highest" } ? Denied() : null;
 
         var run = await RunAsync($"restore {PathOf("file")}");
 
-        Assert.Matches("(?s)run `paxi bump-revision`.*denied; grant that permission, and then .* --overwrite", run.Error);
+        Assert.Matches("denied; grant that permission, and then .* --overwrite", run.Error);
     }
 
     [Fact]

@@ -15,8 +15,8 @@ public sealed class LockImportTests : CommandLineSpec
     private static readonly LockOptions Long = new() { TimeToLive = TimeSpan.FromMinutes(10) };
 
     [Theory]
-    [InlineData("wpaxos", "import")]
-    [InlineData("wpaxos", "restore --overwrite")]
+    [InlineData("m2paxos", "import")]
+    [InlineData("m2paxos", "restore --overwrite")]
     [InlineData("epaxos", "import")]
     public async Task A_holder_keeps_its_lock(string algorithm, string verb)
     {
@@ -37,7 +37,7 @@ public sealed class LockImportTests : CommandLineSpec
     [InlineData("restore --overwrite")]
     public async Task Fences_grow_from_the_higher_record_whatever_the_clocks_say(string verb)
     {
-        await using var replica = await StartAsync("wpaxos");
+        await using var replica = await StartAsync("m2paxos");
         await (await replica.Client.AcquireLockAsync("job")).DisposeAsync();
         foreach (var fence in (long[])[FutureFence + 1, FutureFence + 2])
         {
@@ -50,7 +50,7 @@ public sealed class LockImportTests : CommandLineSpec
     [Fact]
     public async Task A_new_cluster_gets_a_held_lock_as_held_and_no_claims()
     {
-        await using var replica = await StartAsync("wpaxos");
+        await using var replica = await StartAsync("m2paxos");
         Assert.Equal("restored 1 key\n", await WriteAsync("restore --overwrite", State, Record("held")));
         Assert.Null(await replica.Client.TryAcquireLockAsync("job"));
         Assert.Equal("imported 0; skipped 1 of locks\n", await WriteAsync("import", "job/.lock/next", "0 1"));

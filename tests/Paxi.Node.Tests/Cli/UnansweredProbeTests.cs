@@ -51,9 +51,8 @@ public sealed class UnansweredProbeTests : CommandLineSpec
     [InlineData("import", null, "^1 .*no voter reports them.*connection refused")]
     [InlineData("restore", null, "^1 .*no voter reports them.*connection refused")]
     [InlineData("restore", "1.2", "^1 .*no voter reports them.*no vote")]
-    [InlineData("restore", "1.1", "^0 .*store.revision-floor")]
-    [InlineData("import", "epoch 1 of an early release", "^0 .*store.revision-floor")]
-    public async Task Only_an_answer_shows_that_wpaxos_cannot_store_floors(string verb, string? answer, string result)
+    [InlineData("restore", "1.1", "^1 .*paxi upgrade finish")]
+    public async Task Nothing_is_written_unless_wpaxos_can_raise_its_floors(string verb, string? answer, string result)
     {
         await using var replica = await StartAsync("wpaxos", static _ => false);
         var report = new FloorsStatus(1, 0, 0, 0, CanRaise: false, null) { Voters = [answer ?? ""] };
@@ -63,7 +62,7 @@ public sealed class UnansweredProbeTests : CommandLineSpec
         var run = await RunAsync(verb, FileWith("k", "v"));
 
         Assert.Matches($"(?s){result}", $"{run.Status} {run.Error}");
-        Assert.Equal(run.Status == 0 ? "v" : null, await replica.Client.GetStringAsync("k"));
+        Assert.Null(await replica.Client.GetStringAsync("k"));
     }
 
     [Fact]
@@ -88,20 +87,6 @@ public sealed class UnansweredProbeTests : CommandLineSpec
 
         Assert.Matches("^1 .*belong to the same cluster", $"{run.Status} {run.Error}");
         Assert.Null(await replica.Client.GetStringAsync("k"));
-    }
-
-    [Theory]
-    [InlineData(1, 0)]
-    [InlineData(int.MaxValue, 1)]
-    public async Task Reports_that_list_no_voters_need_a_majority(int down, int status)
-    {
-        await using var replica = await StartAsync("wpaxos", static _ => false);
-        var report = new FloorsStatus(1, 0, 0, 0, CanRaise: false, null);
-        var body = JsonSerializer.Serialize(report, PlacementDocument.Json);
-        var closed = Cluster.Settings.Replicas.Skip(1).Take(down).Select(static one => one.Rest!.Port);
-        Cluster.Replica = (port, _) => closed.Contains(port) ? null : (HttpStatusCode.OK, body);
-
-        Assert.Equal(status, (await RunAsync("restore", FileWith("k", "v"))).Status);
     }
 
     [Fact]

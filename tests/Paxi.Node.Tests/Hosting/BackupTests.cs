@@ -35,9 +35,9 @@ public sealed class BackupTests
         var (given, taken) = (Path.Combine(cluster.Directory, "given"), Path.Combine(cluster.Directory, "taken"));
         ExportedKey[] keys =
         [
-            new("empty", [], false),
-            .. Enumerable.Range(100, 300).Select(static n => new ExportedKey($"k{n}", Encoding.UTF8.GetBytes($"{n}"), false)),
-            new("\uff5e\n", [0xff], false), new("\U0001f600", [0], false),
+            new("empty", []),
+            .. Enumerable.Range(100, 300).Select(static n => new ExportedKey($"k{n}", Encoding.UTF8.GetBytes($"{n}"))),
+            new("\uff5e\n", [0xff]), new("\U0001f600", [0]),
         ];
         await using (var file = File.Create(given))
         {
@@ -53,7 +53,10 @@ public sealed class BackupTests
         }
 
         await cluster.StartAsync(algorithm == "dynamo" ? [1, 2, 3] : [2, 3]);
-        Assert.Equal("0 saved 303 keys, each as it was at some instant during the backup\n", await RunAsync(cluster, "backup", taken));
+        Assert.Equal(
+            "0 saved 303 keys, consistent only for each key\n",
+            await RunAsync(cluster, "backup", taken, "--consistency", "per-key"));
+        Assert.Matches("^1 .*cannot be saved at one instant", await RunAsync(cluster, "backup", taken));
         var bytes = await File.ReadAllBytesAsync(taken);
         Assert.Equal(File.ReadLines(given).Skip(1).SkipLast(1), File.ReadLines(taken).Skip(1).Take(keys.Length));
 
@@ -78,7 +81,7 @@ public sealed class BackupTests
         var file = Path.Combine(cluster.Directory, "keys.backup");
         await using (var stream = File.Create(file))
         {
-            ExportedKey[] keys = [new("k", [1], false)];
+            ExportedKey[] keys = [new("k", [1])];
             await ExportFile.WriteAsync(keys.ToAsyncEnumerable(), stream, isSealed: false, CancellationToken.None);
         }
 
@@ -129,7 +132,7 @@ public sealed class BackupTests
         var (keys, needs) = (new List<ExportedKey>(), new ExportNeeds());
         while (RestoreQuota.NeededBy(needs, protocol) <= Quota)
         {
-            keys.Add(new($"a/name/of/some/length/{keys.Count}", new byte[keys.Count % 200], false));
+            keys.Add(new($"a/name/of/some/length/{keys.Count}", new byte[keys.Count % 200]));
             needs.Add(keys[^1]);
         }
 
@@ -182,7 +185,7 @@ public sealed class BackupTests
 
     [Fact]
     [Trait("Category", "processes")]
-    public async Task Through_a_forwarded_port_a_backup_says_that_it_is_consistent_only_for_each_key()
+    public async Task Through_a_forwarded_port_a_backup_or_an_export_must_ask_for_less_than_one_instant()
     {
         await using var cluster = new TestCluster(1, "algorithm = wpaxos\njournal = memory");
         await cluster.StartAsync(1);
@@ -195,21 +198,22 @@ public sealed class BackupTests
         };
 
         var file = Path.Combine(cluster.Directory, "keys.backup");
-        Assert.Equal(0, await PaxiCommandLine.RunAsync(["backup", file, "--json"], context));
+        string[] perKey = ["--consistency", "per-key"];
+        Assert.Equal(0, await PaxiCommandLine.RunAsync(["backup", file, "--json", .. perKey], context));
 
         Assert.Matches("\"keys\":1,.*\"whole_transactions\":false", Encoding.UTF8.GetString(output.ToArray()));
-        Assert.Matches("consistent only for each key.*their own addresses", error.ToString());
 
         await File.WriteAllTextAsync(file, "earlier");
         Assert.Equal(1, await PaxiCommandLine.RunAsync(["backup", file, "--consistency", "transactions"], context));
         Assert.Matches("not written: transactions cannot be kept whole.*their own addresses", error.ToString());
-        Assert.Equal(1, await PaxiCommandLine.RunAsync(["backup", file, "--consistency", "instant"], context));
+        Assert.Equal(1, await PaxiCommandLine.RunAsync(["backup", file], context));
+        Assert.Equal(1, await PaxiCommandLine.RunAsync(["export", file], context));
         Assert.Matches("not written: the keys cannot be saved at one instant.*their own addresses", error.ToString());
         Assert.Equal("earlier", await File.ReadAllTextAsync(file));
 
         Assert.Matches("^0 .*all at one instant", await DirectlyAsync("instant"));
         Assert.Matches("^0 .*with whole", await DirectlyAsync("transactions"));
-        Assert.Matches("^0 .*each as it was", await DirectlyAsync("per-key"));
+        Assert.Matches("^0 .*only for each key", await DirectlyAsync("per-key"));
         Assert.Matches("^2 .*from a quorum", await DirectlyAsync("per-key", "--read", "any"));
 
         Task<string> DirectlyAsync(params string[] options) =>
@@ -250,7 +254,7 @@ public sealed class BackupTests
         await cluster.StartAsync(1, 2, 3);
         await using (var stream = File.Create(file))
         {
-            ExportedKey[] keys = [new("a", new byte[600_000], false), new("b", new byte[600_000], false)];
+            ExportedKey[] keys = [new("a", new byte[600_000]), new("b", new byte[600_000])];
             await ExportFile.WriteAsync(keys.ToAsyncEnumerable(), stream, isSealed: false, CancellationToken.None);
         }
 
@@ -286,7 +290,7 @@ public sealed class BackupTests
         var file = Path.Combine(cluster.Directory, "keys.backup");
         await using (var stream = File.Create(file))
         {
-            ExportedKey[] keys = [new("shop/.lock/state", LockRecord.AtFloor(Far).ToBytes(), false)];
+            ExportedKey[] keys = [new("shop/.lock/state", LockRecord.AtFloor(Far).ToBytes())];
             await ExportFile.WriteAsync(keys.ToAsyncEnumerable(), stream, isSealed: false, CancellationToken.None);
         }
 
@@ -346,7 +350,7 @@ public sealed class BackupTests
         {
             await using (var stream = File.Create(file))
             {
-                ExportedKey[] keys = [new("shop/%offset", Encoding.UTF8.GetBytes(offset), false)];
+                ExportedKey[] keys = [new("shop/%offset", Encoding.UTF8.GetBytes(offset))];
                 await ExportFile.WriteAsync(keys.ToAsyncEnumerable(), stream, isSealed: false, CancellationToken.None);
             }
 
@@ -480,7 +484,14 @@ public sealed class BackupTests
         Assert.Equal("0 a/1\tv\na/2\tv\n", await RunAsync(cluster, "get", "a/", "--prefix"));
         Assert.Contains("\"count\":null", await RunAsync(cluster, "get", "a/", "--prefix", "--limit", "1", "--json"));
         Assert.Matches(
-            "(?s)^0 .*\"revision\":0.*a/1.*a/2.*exported 3, each as it was", await RunAsync(cluster, "export"));
+            "(?s)^0 .*\"revision\":0.*a/1.*a/2.*exported 3, .*all at one instant", await RunAsync(cluster, "export"));
+        foreach (var consistency in (string[])["instant", "per-key"])
+        {
+            Assert.Matches(
+                "(?s)^0 .*a/1.*a/2.*exported 2,",
+                await RunAsync(cluster, "export", "--prefix", "a/", "--consistency", consistency));
+        }
+
         Assert.Matches("(?s)^0 deleted 2.*not atomically", await RunAsync(cluster, "delete", "a/", "--prefix"));
         Assert.Equal("0 1", (await RunAsync(cluster, "get", "", "--prefix", "--count")).Trim());
     }
@@ -494,7 +505,7 @@ public sealed class BackupTests
         var path = Path.Combine(cluster.Directory, "keys");
         await using (var file = File.Create(path))
         {
-            var keys = Enumerable.Range(0, 200).Select(static n => new ExportedKey($"k{n}", [1], false));
+            var keys = Enumerable.Range(0, 200).Select(static n => new ExportedKey($"k{n}", [1]));
             await ExportFile.WriteAsync(keys.ToAsyncEnumerable(), file, isSealed: false, CancellationToken.None);
         }
 
@@ -542,10 +553,50 @@ public sealed class BackupTests
 
         Assert.Equal(
             "1 paxi backup: failed, without effect: too few replicas listed their keys: dynamo needs more replicas; missing are 1.1; "
-            + "1.1: connection refused; if the quorum is lost, use --read any (servers only), "
+            + "1.1: connection refused; if the quorum is lost, use `paxi backup` with --read any (servers only), "
             + "or stop a replica and use --data DIR\n",
-            await RunAsync(cluster, "backup", file));
+            await RunAsync(cluster, "backup", file, "--consistency", "per-key"));
         Assert.Equal("earlier", await File.ReadAllTextAsync(Assert.Single(Directory.GetFiles(cluster.Directory, "keys.*"))));
+    }
+
+    [Theory]
+    [InlineData("paxos", "paxos", "backup", "restore")]
+    [InlineData("paxos", "wpaxos", "backup --read any", "restore")]
+    [InlineData("wpaxos", "raft", "export", "import")]
+    [InlineData("wpaxos", "wpaxos", "backup --read any", "import")]
+    [Trait("Category", "processes")]
+    public async Task A_key_keeps_its_time_to_live(string from, string to, string save, string load)
+    {
+        await using var source = new TestCluster(1, $"algorithm = {from}");
+        await using var target = new TestCluster(1, $"algorithm = {to}\njournal = memory");
+        var (first, second) = (Path.Combine(source.Directory, "first"), Path.Combine(source.Directory, "second"));
+        await Task.WhenAll(source.StartAsync(1), target.StartAsync(1));
+        Assert.StartsWith("0 ", await RunAsync(source, "put", "k", "v", "--ttl", "30d"));
+
+        Assert.StartsWith("0 ", await RunAsync(source, [.. save.Split(' '), first]));
+        Assert.Matches("^0 [a-z]+ 1( key)?\n", await RunAsync(target, load, first));
+
+        Assert.StartsWith("0 ", await RunAsync(target, "export", second));
+        await using var file = File.OpenRead(second);
+        Assert.Equal(TimeSpan.FromDays(30), Assert.Single(new ExportReader(file).Entries()).Lease.TimeToLive);
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task Without_a_quorum_a_backup_of_wpaxos_ends_at_its_timeout()
+    {
+        await using var cluster = new TestCluster(3, "algorithm = wpaxos\njournal = memory");
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.PutAsync(1, "k", "v");
+        await cluster.AbortAsync(2);
+        await cluster.AbortAsync(3);
+        await using var access = new ClusterAccess(cluster.Settings);
+        var client = await access.ConnectAsync(null, CancellationToken.None);
+        using var download = new TransactionalDownload(access, client, null, TimeSpan.FromSeconds(1), true);
+
+        // The pauses between all attempts take longer than this.
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(35));
+        Assert.Contains("too few replicas", await download.FetchAsync(limit.Token));
     }
 
     /// <returns>The exit status, and all that was printed.</returns>

@@ -6,27 +6,42 @@ using Paxi.Node.Export;
 namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
-/// The destination of a backup: an <see cref="ExportFile"/> with its checksum, on standard output or in a file. The
-/// checksum is written last, and only then is an earlier file replaced.
+/// The destination of a backup or an export: standard output, or a private file. A backup ends with its checksum. An
+/// earlier file is replaced only when everything is written.
 /// </summary>
 internal sealed class BackupFile(CliContext context, string path)
 {
     /// <summary>Null for standard output.</summary>
     public string? Path { get; } = Files.IsStandardOutput(path) ? null : path;
 
+    /// <summary>Whether it is a backup, which has a checksum.</summary>
+    public bool IsSealed { get; init; } = true;
+
     public static string Keys(long count) => count == 1 ? "1 key" : $"{count} keys";
 
     /// <summary>The end of the line that reports a backup.</summary>
     public static string Leased(ExportSummary summary) =>
-        summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease, which a restore skips";
+        summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease";
 
-    /// <param name="write">Writes the export to the stream, with a header that announces the checksum.</param>
+    /// <param name="write">Writes the export to the stream.</param>
     public async Task<ExportSummary> WriteAsync(Func<Stream, Task<ExportSummary>> write, CancellationToken cancellation)
     {
         using var file = Path is null
             ? null
             : await Files.LoadAsync(() => new ReplacedFile(Path, FileReaders.Owner), cancellation);
-        var target = file?.Stream ?? context.StrictBytes();
+
+        // A reader of `paxi export | head` may stop early.
+        var target = file?.Stream ?? (IsSealed || path != "-" ? context.StrictBytes() : context.Bytes);
+        var summary = IsSealed ? await WriteSealedAsync(target, write, cancellation) : await write(target);
+        file?.Commit();
+        return summary;
+    }
+
+    public override string ToString() => Path ?? "standard output";
+
+    private static async Task<ExportSummary> WriteSealedAsync(
+        Stream target, Func<Stream, Task<ExportSummary>> write, CancellationToken cancellation)
+    {
         using var hash = SHA256.Create();
         ExportSummary summary;
         await using (var hashed = new CryptoStream(target, hash, CryptoStreamMode.Write, leaveOpen: true))
@@ -36,9 +51,6 @@ internal sealed class BackupFile(CliContext context, string path)
         }
 
         await target.WriteAsync(hash.Hash, cancellation);
-        file?.Commit();
         return summary;
     }
-
-    public override string ToString() => Path ?? "standard output";
 }

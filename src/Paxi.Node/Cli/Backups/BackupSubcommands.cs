@@ -1,10 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.Text.Json;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
 using Paxi.Client.Sessions;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli.Store;
@@ -21,9 +18,6 @@ internal static class BackupSubcommands
 {
     private const int WritesAtOnce = 256;
     private const int BytesAtOnce = 4 << 20;
-    private const string Instant = "instant";
-    private const string Transactions = "transactions";
-    private const string PerKey = "per-key";
 
     public static Subcommand Backup(CliContext context)
     {
@@ -32,11 +26,7 @@ internal static class BackupSubcommands
         var read = Inputs.Word("--read", "any", "save the data of one running replica; this needs no quorum");
         var data = Inputs.Word(
             "--data", "DIR", "save the data of a stopped replica from its directory, which is not changed");
-        var consistency = Inputs.Choice(
-            "--consistency", "C",
-            "instant: fail unless all keys are saved at one instant; transactions: fail unless they are whole; "
-            + "per-key: try neither, which needs less memory",
-            Instant, Transactions, PerKey);
+        var consistency = ConsistencyOption.Create();
         var common = new CommonOptions();
         var subcommand = new Subcommand(
             "backup", HelpGroup.Run, "Back up all keys of a running cluster", "paxi backup keys.backup")
@@ -48,8 +38,8 @@ internal static class BackupSubcommands
                 "Clients can keep writing. The backup includes the effect of every write that was acknowledged before "
                 + "it started.",
                 "If the store has revisions, the backup is a snapshot of one revision. With wpaxos, it is a snapshot "
-                + "of one instant, for which requests pause for about one round trip. Otherwise each key is read at "
-                + "some instant during the backup. The summary says which applies.",
+                + "of one instant, for which requests pause for about one round trip. Other protocols need "
+                + "--consistency per-key.",
                 "With --read any or --data, acknowledged writes may be missing. Use --id to select the replica.",
                 "When the backup goes to standard output, the summary goes to standard error.",
                 "Exit status: 0 success, 1 failed, 3 timed out.",
@@ -60,9 +50,7 @@ internal static class BackupSubcommands
         subcommand.RunsOnCluster(
             context, common.Config, (parsed, cluster, cancellation) => parsed.GetValue(read) is null
                 ? StoreCall.RunAsync(context, common, parsed, cluster,
-                    call => BackupAsync(
-                        context, call, cluster, common.IdOf(parsed), parsed.GetValue(consistency), Target(parsed),
-                        cancellation),
+                    call => FromQuorumAsync(parsed, call, cluster, cancellation),
                     cancellation)
                 : OfReplica(parsed, cancellation).FromRunningAsync(cluster, common.FirstOf(parsed, cluster)));
         var onCluster = (AsynchronousCommandLineAction)subcommand.Action!;
@@ -94,6 +82,19 @@ internal static class BackupSubcommands
         });
         return subcommand;
 
+        Task<int> FromQuorumAsync(
+            ParseResult parsed, StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
+        {
+            var backup = new QuorumBackup(context, call, cluster, Target(parsed), cancellation)
+            {
+                Consistency = ConsistencyOption.Read(parsed.GetValue(consistency)),
+                First = common.IdOf(parsed),
+            };
+            return backup.RunAsync(static summary => summary.Revision > 0
+                ? $"saved {Keys(summary.Keys)}, all at revision {summary.Revision}"
+                : $"saved {Keys(summary.Keys)}, {QuorumBackup.GuaranteeOf(summary)}");
+        }
+
         BackupFile Target(ParseResult parsed) => new(context, parsed.GetRequiredValue(file));
 
         ReplicaBackup OfReplica(ParseResult parsed, CancellationToken cancellation) =>
@@ -111,6 +112,7 @@ internal static class BackupSubcommands
             Description = "restore even if the cluster has keys, for example to resume an interrupted restore",
         };
         var verify = new Option<bool>("--verify") { Description = "only check the file; this needs no cluster" };
+        var timeToLive = LeaseImport.CreateOption();
         var common = new CommonOptions();
         var subcommand = new Subcommand(
             "restore", HelpGroup.Run, "Restore a backup into a new cluster", "paxi restore keys.backup")
@@ -118,8 +120,8 @@ internal static class BackupSubcommands
             InShell = false,
             Notes =
             [
-                "The format and checksum are verified before anything is written. Keys that had a lease are skipped. "
-                + "A lock that is held or has been used since is not changed.",
+                "The format and checksum are verified before anything is written. Each lease starts again with its "
+                + "full TTL. A lock that is held or has been used since is not changed.",
                 "If the protocol has a total order, new revisions and fencing tokens are higher than those of "
                 + "the old cluster, and every running watch fails.",
                 "With wpaxos, they are higher too. Placement rules that differ from those of the backup are reported, "
@@ -131,7 +133,7 @@ internal static class BackupSubcommands
             ],
         };
         subcommand.Add(file);
-        common.AddTo(subcommand, overwrite, verify);
+        common.AddTo(subcommand, overwrite, verify, timeToLive);
         subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);
@@ -139,11 +141,12 @@ internal static class BackupSubcommands
             {
                 using var input = await Files.LoadAsync(() => new RestoreInput(path, context.Input), cancellation);
                 var restore = await Files.LoadAsync(
-                    () => Prepare(context, cluster, input, cancellation), cancellation);
+                    () => Prepare(context, cluster, input, parsed.GetValue(timeToLive), cancellation), cancellation);
                 return await StoreCall.RunAsync(context, common, parsed, cluster, async call =>
                 {
                     var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
-                    if (!parsed.GetValue(overwrite) && await AnyKeyAsync(call, cluster, cancellation) is { } key)
+                    if (!parsed.GetValue(overwrite)
+                        && await ClusterKeys.AnyKeyAsync(call, cluster, cancellation) is { } key)
                     {
                         return call.NotDone(Outcome.Failed, "failed, without effect",
                             $"the cluster already has keys, such as {Inputs.Quote(key)}; restore into a new one"
@@ -173,7 +176,8 @@ internal static class BackupSubcommands
 
     /// <summary>Checks the whole file, and returns the function that writes it to a cluster.</summary>
     private static Func<StoreCall, ClusterProtocol, Task<int>> Prepare(
-        CliContext context, IClusterAccess cluster, RestoreInput input, CancellationToken cancellation)
+        CliContext context, IClusterAccess cluster, RestoreInput input, TimeSpan? timeToLive,
+        CancellationToken cancellation)
     {
         if (input.IsOfEtcd)
         {
@@ -197,9 +201,11 @@ internal static class BackupSubcommands
             }
 
             var preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);
+            preparation.CheckFile(timeToLive);
             var lockFloor = await preparation.BeforeRestoreAsync(call, placement, cancellation);
+            var leases = new LeaseImport(call, protocol.HasTotalOrder, timeToLive, cancellation);
             var atOnce = protocol.KeysAtOnce(WritesAtOnce);
-            return await RestoreAsync(context, call, source, summary, preparation, lockFloor, atOnce, cancellation);
+            return await RestoreAsync(context, call, source, summary, leases, lockFloor, atOnce, cancellation);
         };
     }
 
@@ -231,15 +237,12 @@ internal static class BackupSubcommands
             throw Refusal(path, problem);
         }
 
-        var when = summary switch
-        {
-            { Revision: > 0 } => $" at revision {summary.Revision}",
-            { HasWholeTransactions: true } => $", {GuaranteeOf(summary)}",
-            _ => ", consistent only for each key",
-        };
+        var when = summary.Revision > 0 ? $" at revision {summary.Revision}" : $", {QuorumBackup.GuaranteeOf(summary)}";
+        var leased = BackupFile.Leased(summary)
+            + (summary.WithoutTimeToLive > 0 ? $"; a restore needs --ttl for {summary.WithoutTimeToLive}" : "");
         var checksum = summary.HasChecksum ? "the checksum is correct" : "the file is complete, but has no checksum";
         var rules = placement is null ? "" : $"; saved with {placement.Settings}";
-        return call.Done($"{checksum}: {Keys(summary.Keys)}{when}{BackupFile.Leased(summary)}{rules}", json =>
+        return call.Done($"{checksum}: {Keys(summary.Keys)}{when}{leased}{rules}", json =>
         {
             json.WriteNumber("keys", summary.Keys);
             json.WriteNumber("leased", summary.Leased);
@@ -252,191 +255,9 @@ internal static class BackupSubcommands
         });
     }
 
-    private static async Task<int> BackupAsync(
-        CliContext context, StoreCall call, IClusterAccess cluster, ReplicaId? first, string? consistency,
-        BackupFile target, CancellationToken cancellation)
-    {
-        var hasQuorum = false;
-        var protocol = ClusterProtocol.TotalOrder;
-        string? obstacle = null;
-        try
-        {
-            var perKey = await PerKeyReaderAsync(call, cluster, cancellation);
-            hasQuorum = perKey is null;
-            var limits = await ClusterLimits.ReadAsync(call, cluster, cancellation);
-            var summary = perKey is null ? await SaveRevisionAsync(limits) : await SaveKeysAsync(perKey, limits);
-            if (summary is null)
-            {
-                var lack = consistency == Instant
-                    ? "the keys cannot be saved at one instant: "
-                    : "transactions cannot be kept whole: ";
-                return call.NotDone(Outcome.Failed, "not written", lack
-                    + (obstacle ?? "the store has no revisions; omit --consistency for a per-key backup"));
-            }
-
-            var when = summary switch
-            {
-                _ when perKey is null => $"all at revision {summary.Revision}",
-                { HasWholeTransactions: true } => GuaranteeOf(summary),
-                _ => "each as it was at some instant during the backup",
-            };
-            var line = $"saved {Keys(summary.Keys)}, {when}{BackupFile.Leased(summary)}";
-            return call.Saved(line, isOutputTaken: target.Path is null, json =>
-            {
-                json.WriteNumber("keys", summary.Keys);
-                json.WriteNumber("leased", summary.Leased);
-                json.WriteBoolean(ExportFile.OneInstant, perKey is null || summary.IsOneInstant);
-                json.WriteBoolean(ExportFile.WholeTransactions, summary.HasWholeTransactions);
-                json.WriteNumber("revision", summary.Revision);
-            });
-        }
-        catch (PaxiException fault) when (!cancellation.IsCancellationRequested && !hasQuorum
-            && fault.Reply.FailureKind is not (FailureKind.PermissionDenied or FailureKind.ClusterReplaced))
-        {
-            const string Advice = "if the quorum is lost, use --read any (servers only), "
-                + "or stop a replica and use --data DIR";
-            return call.NotDone(fault.Reply with { Error = $"{fault.Reply.Error}; {Advice}" });
-        }
-        catch (Exception problem) when (Files.IsOfThePath(problem))
-        {
-            return call.NotDone(Outcome.Failed, "not written", $"{target}: {Files.Reason(problem)}");
-        }
-
-        Task<ExportSummary> SaveRevisionAsync(BackupLimits limits)
-        {
-            var snapshots = new RangeSnapshotDownload(cluster, call.Client, first);
-            return target.WriteAsync(
-                file => new RevisionExport(call.Client, snapshots.ReadAsync, file, isSealed: true) { Limits = limits }
-                    .WriteAsync(new Scan(KeyRange.All) { Timeout = call.Timeout }, cancellation),
-                cancellation);
-        }
-
-        // Returns null if the required consistency is not available.
-        async Task<ExportSummary?> SaveKeysAsync(PerKeyReader perKey, BackupLimits limits)
-        {
-            // Scans of single keys exist only without a total order.
-            if (perKey.HasScans)
-            {
-                protocol = await ClusterProtocol.WithoutOrderAsync(call, cluster, cancellation);
-            }
-
-            await cluster.FollowVotersAsync(cancellation);
-            if (protocol.RecordsTransactions && consistency != PerKey)
-            {
-                using var whole = new TransactionalDownload(
-                    cluster, call.Client, first, call.Timeout, requiresInstant: consistency == Instant);
-                obstacle = await whole.FetchAsync(cancellation);
-                if (obstacle is null)
-                {
-                    WarnWithoutInstant(context, whole.WhyNoInstant);
-                    return await target.WriteAsync(
-                        file => whole.WriteAsync(file, OriginAsync, limits, cancellation), cancellation);
-                }
-            }
-
-            if (consistency is Instant or Transactions)
-            {
-                return null;
-            }
-
-            var summary = await target.WriteAsync(file => ExportFile.WriteAsync(
-                perKey.ReadAsync(cancellation), revision: 0, file, isSealed: true,
-                () => OriginAsync(perKey.HighestRevision), limits, cancellation), cancellation);
-            if (obstacle is not null)
-            {
-                context.Error.WriteLine("warning: The backup is consistent only for each key, and may contain part of "
-                    + $"a transaction. Repeat it when this is resolved: {obstacle}.");
-            }
-
-            return summary;
-        }
-
-        async Task<BackupOrigin?> OriginAsync(long revision)
-        {
-            var origin = (await ClusterFloors.ReadAsync(cluster, cancellation)).ToOrigin(revision);
-            if (origin is null && protocol.HasFloors)
-            {
-                context.Error.WriteLine("warning: The backup has no floors and no placement rules, because no replica "
-                    + "reported them. That needs release 0.5.0 or later, and a reachable http-address on servers.");
-            }
-
-            return origin;
-        }
-    }
-
-    private static string GuaranteeOf(ExportSummary summary) =>
-        $"with whole transactions, {(summary.IsOneInstant ? "all" : "but not")} at one instant";
-
-    private static void WarnWithoutInstant(CliContext context, string? reason)
-    {
-        if (reason is not null)
-        {
-            context.Error.WriteLine("warning: The backup does not show one instant, so it may have a write but lack an "
-                + $"earlier write of another key. Repeat it when this is resolved: {reason}.");
-        }
-    }
-
-    /// <returns>Null if the store can be scanned at one revision.</returns>
-    private static async Task<PerKeyReader?> PerKeyReaderAsync(
-        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
-    {
-        var reply = await call.Client.SendAsync(First with { Timeout = call.Timeout }, cancellation);
-        cancellation.ThrowIfCancellationRequested();
-        if (reply.Store is not StoreRefusal { Fault: StoreFault.NoOrder or StoreFault.NotBegun } refusal)
-        {
-            return reply.Outcome switch
-            {
-                Outcome.Done => null,
-                Outcome.Failed => throw new PaxiFailedException(reply),
-                _ => throw new PaxiUnknownOutcomeException(reply),
-            };
-        }
-
-        return new PerKeyReader(refusal.Fault == StoreFault.NoOrder ? call.ScanAsync : null, ReadListedAsync);
-
-        async IAsyncEnumerable<ExportedKey> ReadListedAsync(KeyRange range)
-        {
-            using var listed = await ListAsync();
-            await foreach (var key in listed.ReadAsync(call.Client, range, call.Timeout, cancellation))
-            {
-                yield return key;
-            }
-        }
-
-        async Task<ListedKeys> ListAsync()
-        {
-            try
-            {
-                return await ListedKeys.FetchAsync(cluster.Settings, cluster.Channel, cancellation);
-            }
-            catch (PaxiFailedException few) when (refusal.Fault == StoreFault.NotBegun)
-            {
-                throw new PaxiFailedException(reply with
-                {
-                    Error = $"the keys cannot be scanned: {reply.Error}; and {few.Reply.Error}",
-                });
-            }
-        }
-    }
-
-    private static Scan First => new(KeyRange.All) { Limit = 1, Mode = ReadMode.Log };
-
-    private static async Task<string?> AnyKeyAsync(
-        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
-    {
-        var perKey = await PerKeyReaderAsync(call, cluster, cancellation);
-        if (perKey is null)
-        {
-            return (await call.DoAsync<ScanResult>(First)).Entries is [var first, ..] ? first.Key : null;
-        }
-
-        await cluster.FollowVotersAsync(cancellation);
-        return (await perKey.ReadAsync(cancellation).FirstOrDefaultAsync(cancellation))?.Key;
-    }
-
     /// <summary>Uses basic writes, which every protocol supports.</summary>
     private static async Task<int> RestoreAsync(
-        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, RestorePreparation preparation,
+        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, LeaseImport leases,
         LockFloor? lockFloor, int writesAtOnce, CancellationToken cancellation)
     {
         var (written, locks) = (0L, new LockImport(SendAsync, lockFloor));
@@ -448,21 +269,17 @@ internal static class BackupSubcommands
 
         try
         {
-            var entries = source.Entries().Where(static entry => !entry.IsLeased);
-            foreach (var batch in ExportSubcommands.Batches(entries, writesAtOnce, BytesAtOnce))
+            foreach (var batch in ExportSubcommands.Batches(source.Entries(), writesAtOnce, BytesAtOnce))
             {
-                var skipped = locks.Skipped;
-                var replies = await Task.WhenAll(batch.Select(entry =>
-                    LockImport.Takes(entry) ? locks.WriteAsync(entry) : SendAsync(new Set(entry.Key, entry.Value))));
-                written += replies.Count(static reply => reply.Outcome == Outcome.Done) - (locks.Skipped - skipped);
+                var skipped = Skipped();
+                var replies = await Task.WhenAll(batch.Select(WriteAsync));
+                written += replies.Count(static reply => reply.Outcome == Outcome.Done) - (Skipped() - skipped);
                 var worst = replies.Where(static reply => reply.Outcome != Outcome.Done)
                     .MaxBy(static reply => reply.Outcome == Outcome.Unknown);
                 if (worst is not null)
                 {
                     return Stopped(worst);
                 }
-
-                preparation.PrintWarnings();
             }
         }
         catch (Exception problem) when (problem is InvalidDataException or IOException)
@@ -470,28 +287,34 @@ internal static class BackupSubcommands
             return Stopped(Replies.Failed($"the file was verified, but cannot be read again: {problem.Message}"));
         }
 
-        preparation.PrintWarnings();
         if (await markers.RemoveAsync() is { } marked)
         {
             return Stopped(marked);
         }
 
-        var leased = summary.Leased == 0 ? "" : $"; skipped {summary.Leased} with a lease";
-        return call.Done($"restored {Keys(written)}{leased}{locks.Summary}", Write);
+        return call.Done($"restored {Keys(written)}{leases.Summary}{locks.Summary}", Write);
+
+        long Skipped() => locks.Skipped + leases.Skipped;
+
+        Task<Reply> WriteAsync(ExportedKey entry) => entry switch
+        {
+            { IsLeased: true } => leases.WriteAsync(entry),
+            _ when LockImport.Takes(entry) => locks.WriteAsync(entry),
+            _ => SendAsync(new Set(entry.Key, entry.Value)),
+        };
 
         Task<Reply> SendAsync(Actors.Clients.Command command) => RepeatedWrite.SendAsync(
             () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation);
 
         int Stopped(Reply reply)
         {
-            var all = Keys(summary.Keys - summary.Leased);
+            var all = Keys(summary.Keys);
             if (reply is { Outcome: Outcome.Failed, FailureKind: FailureKind.PermissionDenied }
                 && written == 0 && !markers.HasWritten)
             {
                 return call.Stopped(reply.Outcome, written, all, reply.Error, Write);
             }
 
-            preparation.PrintWarnings();
             return call.Stopped(reply.Outcome, written, all, RestoreAdvice.After(reply), Write);
         }
 
@@ -500,6 +323,7 @@ internal static class BackupSubcommands
             json.WriteNumber("restored", written);
             json.WriteNumber("leased", summary.Leased);
             json.WriteNumber("locks", locks.Skipped);
+            json.WriteNumber("skipped", Skipped());
         }
     }
 

@@ -82,6 +82,12 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
             : described;
     }
 
+    /// <summary>Also answers for a total order, whose settings are otherwise not fetched.</summary>
+    /// <exception cref="PaxiFailedException">The cluster has not answered.</exception>
+    public static async Task<bool> HasRevisionsOffAsync(
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>
+        (await DescribeAsync(call, cluster, cancellation)).AreRevisionsOff;
+
     /// <summary>
     /// How many keys to write at once. A key with a home zone is created there, which can take several times as long.
     /// </summary>

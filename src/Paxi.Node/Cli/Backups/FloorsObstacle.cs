@@ -41,7 +41,7 @@ internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
 
         if (answers.Any(SpeaksForCluster))
         {
-            return new(FloorsObstacleKind.NotUpgraded, "the upgrade of the cluster is not finished");
+            return new(FloorsObstacleKind.NotUpgraded, "the upgrade is not finished; run `paxi upgrade finish`");
         }
 
         var problems = string.Join("; ", answers

@@ -115,8 +115,8 @@ internal sealed class ReplicaBackup(
 
     private async Task<int> SaveAsync(JournalReplay replay, bool isStopped)
     {
-        var entries = replay.Entries()
-            .Select(static entry => new ExportedKey(entry.Key, entry.Value, entry.Lease != 0) { Lease = entry.Lease });
+        var entries = replay.Entries().Select(entry =>
+            new ExportedKey(entry.Key, entry.Value, new SavedLease(entry.Lease, replay.TimeToLiveOf(entry.Lease))));
         ExportSummary summary;
         try
         {

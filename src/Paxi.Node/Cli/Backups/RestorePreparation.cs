@@ -12,13 +12,11 @@ namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
 /// Prepares a restore or an import, before the first key is written. It checks the file against the cluster, and moves
-/// the revisions and fencing tokens above those of the old cluster.
+/// the revisions and fencing tokens above those of the old cluster, or fails.
 /// </summary>
 internal sealed class RestorePreparation(
     CliContext context, IClusterAccess cluster, ClusterProtocol protocol, ExportSummary summary, ExportNeeds needs)
 {
-    private readonly List<string> _warnings = [];
-
     private long? SavedAt => summary.Origin?.Time;
 
     private long Revision => Aged(Math.Max(summary.Revision, summary.Origin?.Revision ?? 0));
@@ -26,30 +24,35 @@ internal sealed class RestorePreparation(
     /// <summary>The bound on old fencing tokens, which may be revisions. Saved locks are raised separately.</summary>
     private long Fence => Aged(Math.Max(summary.Revision, summary.Origin?.Fence ?? 0));
 
-    /// <returns>The lower bound for the tokens of restored locks; null if the protocol has a total order.</returns>
-    /// <exception cref="PaxiFailedException">The restore must not proceed.</exception>
-    public async Task<LockFloor?> BeforeRestoreAsync(
-        StoreCall call, SavedPlacement? placement, CancellationToken cancellation)
+    /// <summary>Checks that the cluster can store every key as it was saved.</summary>
+    /// <param name="timeToLive">The user's choice for leases that have none in the file.</param>
+    /// <exception cref="PaxiFailedException">It cannot.</exception>
+    public void CheckFile(TimeSpan? timeToLive)
     {
         if (needs.WhyTotalOrder is { } excess && !protocol.HasTotalOrder)
         {
             throw Failed(excess);
         }
 
+        RequireLeases(areSupported: !protocol.LacksRevisions);
+        if (summary.WithoutTimeToLive > 0 && timeToLive is null)
+        {
+            throw Failed($"the file has no TTL for {BackupFile.Keys(summary.WithoutTimeToLive)} with a lease; "
+                + "take a new backup with this release, or choose their TTL with --ttl, such as --ttl 30d");
+        }
+    }
+
+    /// <returns>The lower bound for the tokens of restored locks; null if the protocol has a total order.</returns>
+    /// <exception cref="PaxiFailedException">The restore must not proceed.</exception>
+    public async Task<LockFloor?> BeforeRestoreAsync(
+        StoreCall call, SavedPlacement? placement, CancellationToken cancellation)
+    {
         await CheckQuotaAsync(cancellation);
         var floors = await ReadFloorsAsync(cancellation);
-
-        // A backup without floors is still restored, as in release 0.4.0.
-        if (summary.Origin is not null
-            && floors?.Obstacle is { Kind: FloorsObstacleKind.NoPort or FloorsObstacleKind.NoHttpAddress } obstacle)
-        {
-            throw Failed(obstacle.Error);
-        }
-
         placement?.ReportDifferences(context.Error, floors?.Newest?.Placement?.ToPlacement());
         if (!protocol.HasTotalOrder)
         {
-            return await RaiseOrWarnAsync(call, floors, cancellation);
+            return await RaiseAsync(call, floors, cancellation);
         }
 
         await BumpAsync(call, cancellation);
@@ -72,7 +75,7 @@ internal sealed class RestorePreparation(
             }
 
             await CheckQuotaAsync(cancellation);
-            return await RaiseOrWarnAsync(call, await ReadFloorsAsync(cancellation), cancellation);
+            return await RaiseAsync(call, await ReadFloorsAsync(cancellation), cancellation);
         }
 
         // A store that has reached the file's revision may be the one that the file came from.
@@ -84,22 +87,12 @@ internal sealed class RestorePreparation(
         }
         else if (status.Revision < summary.Revision)
         {
-            _warnings.Add($"The file is at revision {summary.Revision}, and this cluster only at "
+            Warn($"The file is at revision {summary.Revision}, and this cluster only at "
                 + $"{status.Revision}. If clients keep revisions or fencing tokens of the file's cluster, run "
                 + "`paxi bump-revision` before you start them.");
         }
 
         return null;
-    }
-
-    /// <summary>
-    /// Prints, once, why the revisions were not raised and how to raise them. The caller waits for its first writes,
-    /// because this advice does not apply if all of them are denied.
-    /// </summary>
-    public void PrintWarnings()
-    {
-        _warnings.ForEach(warning => context.Error.WriteLine($"warning: {warning}"));
-        _warnings.Clear();
     }
 
     /// <summary>False for a user who may read only some keys, and for a protocol without scans.</summary>
@@ -115,7 +108,7 @@ internal sealed class RestorePreparation(
         {
             if (protocol.HasKeyRevisions)
             {
-                _warnings.Add("The revisions are not raised, because it is unknown whether the "
+                Warn("The revisions are not raised, because it is unknown whether the "
                     + $"cluster is empty: {ValueText.Escape(fault.Reply.Error ?? "")}. If clients keep revisions or "
                     + "fencing tokens of another cluster, run `paxi bump-revision` before you start them. That "
                     + "revokes every lock in the cluster, including those of other applications.");
@@ -127,49 +120,25 @@ internal sealed class RestorePreparation(
 
     private static PaxiFailedException Failed(string error) => new(Replies.Failed(error));
 
-    /// <returns>Null for a protocol without floors.</returns>
+    private void Warn(string warning) => context.Error.WriteLine($"warning: {warning}");
+
+    /// <returns>Floors that can be raised; null for a protocol without floors.</returns>
     private async Task<ClusterFloors?> ReadFloorsAsync(CancellationToken cancellation)
     {
-        // The file may name another protocol without a total order than the one that runs.
         if (protocol.HasTotalOrder)
         {
             return null;
         }
 
+        // The file may name another protocol without a total order than the one that runs.
         await cluster.FollowVotersAsync(cancellation);
         var floors = await ClusterFloors.ReadAsync(cluster, cancellation);
-        return floors.Obstacle switch
+        if (floors.Obstacle is not { } obstacle)
         {
-            not null when !protocol.HasFloors => null,
-            { Kind: FloorsObstacleKind.Silence } silence => throw Failed(silence.Error),
-
-            // Settings that came from a replica already have every address that exists.
-            { Kind: FloorsObstacleKind.NoHttpAddress } missing when cluster.Nearest is null =>
-                throw Failed(missing.Error),
-            _ => floors,
-        };
-    }
-
-    private async Task<LockFloor> RaiseOrWarnAsync(
-        StoreCall call, ClusterFloors? floors, CancellationToken cancellation)
-    {
-        if (floors is { CanRaise: true })
-        {
-            return await RaiseAsync(call, floors, cancellation);
+            return floors;
         }
 
-        if (floors?.Obstacle is { Kind: not FloorsObstacleKind.NotUpgraded } obstacle)
-        {
-            _warnings.Add("Revisions and fences may repeat those of the old cluster, because the "
-                + $"floors were not raised: {obstacle.Reason}. Correct that and run `paxi bump-revision` before you "
-                + "start the clients.");
-        }
-        else
-        {
-            RevisionBump.WarnWithoutFloor(_warnings.Add, protocol);
-        }
-
-        return WithoutFloors();
+        return protocol.HasFloors ? throw Failed(obstacle.Error) : null;
     }
 
     private long Aged(long saved) => ClockFloor.Aged(saved, SavedAt, DateTimeOffset.UtcNow);
@@ -180,26 +149,63 @@ internal sealed class RestorePreparation(
     /// </summary>
     private LockFloor WithoutFloors() => new(ClockFloor.Microseconds(DateTimeOffset.UtcNow), SavedAt);
 
-    private Task BumpAsync(StoreCall call, CancellationToken cancellation) =>
-        RevisionBump.BeforeRestoreAsync(context, call, Math.Max(Revision, Fence), _warnings.Add, cancellation);
-
-    private async Task<LockFloor> RaiseAsync(StoreCall call, ClusterFloors floors, CancellationToken cancellation)
+    private async Task BumpAsync(StoreCall call, CancellationToken cancellation)
     {
+        var reply = await RevisionBump.BeforeRestoreAsync(context, call, Math.Max(Revision, Fence), cancellation);
+        if (reply.Outcome == Outcome.Done)
+        {
+            return;
+        }
+
+        // Such a store issues no revisions or fencing tokens that could repeat.
+        if (reply.Store is StoreRefusal && await ClusterProtocol.HasRevisionsOffAsync(call, cluster, cancellation))
+        {
+            RequireLeases(areSupported: false);
+            return;
+        }
+
+        throw NotRaised(reply.Error, reply.FailureKind);
+    }
+
+    private async Task<LockFloor> RaiseAsync(StoreCall call, ClusterFloors? floors, CancellationToken cancellation)
+    {
+        if (floors is null)
+        {
+            RevisionBump.WarnWithoutFloor(Warn, protocol);
+            return WithoutFloors();
+        }
+
         try
         {
             return new((await floors.RaiseAsync(context, Revision, Fence, call.Timeout, cancellation)).Fence, SavedAt);
         }
         catch (PaxiUnknownOutcomeException unconfirmed)
         {
-            // Whether or not the floors have risen, no key was written.
             throw Failed(unconfirmed.Reply.Error!);
         }
         catch (DeniedException denied)
         {
-            _warnings.Add("Revisions and fences may repeat those of the old cluster, because the "
-                + $"floors were not raised: {denied.Message}. Run `paxi bump-revision` with that permission before "
-                + "you start the clients.");
-            return WithoutFloors();
+            throw NotRaised(denied.Message, FailureKind.PermissionDenied);
+        }
+    }
+
+    /// <summary>Whether or not the numbers have risen, no key was written.</summary>
+    private static PaxiFailedException NotRaised(string? reason, FailureKind? kind)
+    {
+        var advice = kind == FailureKind.PermissionDenied
+            ? "run the command as a user with the permission members"
+            : "check `paxi status`, and run the command again";
+        var reply = Replies.Failed(
+            $"revisions and fencing tokens cannot be raised above those of the old cluster: {reason}; {advice}");
+        return new(kind is { } known ? reply with { FailureKind = known } : reply);
+    }
+
+    private void RequireLeases(bool areSupported)
+    {
+        if (!areSupported && summary.Leased > 0)
+        {
+            throw Failed($"the file has {BackupFile.Keys(summary.Leased)} with a lease, and this cluster has no "
+                + "leases; use paxos, raft or wpaxos with store.revisions enabled");
         }
     }
 

@@ -31,7 +31,7 @@ internal static class RestoreQuota
         var stored = file.Bytes + OverheadOf(file.Keys);
         if (protocol.HasTotalOrder)
         {
-            return stored;
+            return stored + (file.Leases * StoreLimits.LeaseBytes);
         }
 
         var logs = (file.Keys * (RowBytes + SessionBytes)) + file.NameBytes;

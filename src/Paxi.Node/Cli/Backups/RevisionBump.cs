@@ -72,21 +72,16 @@ internal static class RevisionBump
         }
     }
 
-    /// <summary>Bumps the revision. A failure is at most a warning, because release 0.2.0 cannot bump.</summary>
+    /// <summary>Bumps the revision, and keeps the leases.</summary>
     /// <param name="saved">The revision of the backup; 0 if it has none.</param>
     /// <exception cref="PaxiException">The call was cancelled.</exception>
-    public static async Task BeforeRestoreAsync(
-        CliContext context, StoreCall call, long saved, Action<string> warn, CancellationToken cancellation)
+    public static Task<Reply> BeforeRestoreAsync(
+        CliContext context, StoreCall call, long saved, CancellationToken cancellation)
     {
-        var reply = await RepeatedWrite.SendAsync(TryAsync, cancellation);
-
-        // Nothing can repeat if the old cluster had no revisions.
-        if (reply.Outcome != Outcome.Done && saved > 0)
-        {
-            warn("Revisions and fences may repeat those of the old cluster, because "
-                + $"the bump of the revision was not confirmed: {ValueText.Escape(reply.Error ?? "")}. "
-                + "Correct that and run `paxi bump-revision` before you start the clients.");
-        }
+        return RepeatedWrite.SendAsync(
+            TryAsync,
+            static reply => reply is { Outcome: Outcome.Done } or { FailureKind: FailureKind.PermissionDenied },
+            cancellation);
 
         async Task<Reply> TryAsync()
         {

@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Paxi.Actors;
 using Paxi.Actors.Backups;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Node.Common;
 using Paxi.Node.Embedded;
@@ -14,7 +16,7 @@ namespace Paxi.Node.Cli.Backups;
 /// <summary>Runs a <see cref="TransactionalBackup"/> over Akka.Remote, which every replica serves.</summary>
 /// <param name="client">Connected already. Only the replicas of its cluster take part.</param>
 /// <param name="first">The replica that should send the values; null for the nearest.</param>
-/// <param name="timeout">Extends the timeouts for a connection and for an answer.</param>
+/// <param name="timeout">Limits the wait for a quorum, and extends that for a connection and an answer.</param>
 /// <param name="requiresInstant">Whether to fail if only whole transactions are possible.</param>
 internal sealed class TransactionalDownload(
     IClusterAccess cluster, IPaxiClient client, ReplicaId? first, TimeSpan? timeout, bool requiresInstant) : IDisposable
@@ -46,9 +48,22 @@ internal sealed class TransactionalDownload(
         BackupCall[] lastCalls = [];
         try
         {
+            var withoutQuorum = Stopwatch.StartNew();
             foreach (var round in _backup.Rounds())
             {
-                await Task.Delay(round.Delay, cancellation);
+                // These steps follow a successful wait. A copy takes as long as its data needs.
+                if (round.Calls.Any(static call => call.Request.Step is BackupStep.Cut or BackupStep.List
+                    or BackupStep.Read))
+                {
+                    withoutQuorum.Restart();
+                }
+                else if (round.Delay > TimeSpan.Zero && withoutQuorum.Elapsed > timeout)
+                {
+                    return _backup.Failure?.Reason ?? "writes remained undecided until --timeout had passed";
+                }
+
+                var left = timeout - withoutQuorum.Elapsed;
+                await Task.Delay(left > TimeSpan.Zero && left < round.Delay ? left.Value : round.Delay, cancellation);
                 lastCalls = round.Calls;
                 await Task.WhenAll(round.Calls.Select(call => CallAsync(channel, call, cancellation)));
             }
@@ -70,24 +85,17 @@ internal sealed class TransactionalDownload(
     }
 
     /// <summary>Writes the keys after a successful <see cref="FetchAsync"/>.</summary>
-    /// <param name="origin">Gets the highest revision of the keys.</param>
-    public async Task<ExportSummary> WriteAsync(
-        Stream to, Func<long, Task<BackupOrigin?>> origin, BackupLimits limits, CancellationToken cancellation)
+    /// <returns>The highest revision of the keys.</returns>
+    public async Task<long> WriteAsync(ExportWriter file, KeyRange range, CancellationToken cancellation)
     {
-        var file = new ExportWriter(to, revision: 0, isSealed: true)
-        {
-            HasWholeTransactions = true,
-            IsOneInstant = WhyNoInstant is null,
-            Limits = limits,
-        };
         var highest = 0L;
-        foreach (var image in _backup.Keys())
+        foreach (var image in _backup.Keys().Where(image => range.Contains(image.Key.Span)))
         {
             highest = Math.Max(highest, image.Revision);
-            await file.AddAsync(image.Key.ToString(), image.Value, image.Lease, cancellation);
+            await file.AddAsync(image.Key.ToString(), image.Value, SavedLease.OfSingleKey(image.Lease), cancellation);
         }
 
-        return await file.EndAsync(await origin(highest), cancellation);
+        return highest;
     }
 
     public void Dispose() => _backup.Dispose();
@@ -125,7 +133,7 @@ internal sealed class TransactionalDownload(
         catch (AdminException problem)
         {
             call.Failure = problem.Outcome == AdminOutcome.Unsupported
-                ? new BackupFailure("recording transactions needs wpaxos and a release after 0.6.0", IsFinal: true)
+                ? new BackupFailure("recording transactions needs wpaxos", IsFinal: true)
                 : new BackupFailure(problem.Message, IsFinal: problem.Outcome == AdminOutcome.Denied);
         }
     }

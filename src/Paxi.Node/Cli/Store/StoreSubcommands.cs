@@ -23,12 +23,11 @@ internal static class StoreSubcommands
         Get(context), Put(context), Delete(context), Cas(context), RevisionSubcommands.Watch(context),
         LeaseSubcommand.Create(context),
         LockSubcommand.Create(context), RevisionSubcommands.Compact(context), RetentionSubcommand.Create(context),
-        ExportSubcommands.Export(context),
     ];
 
     /// <summary>Whether the word is the name or an alias of one of these subcommands.</summary>
     public static bool Has(string word) => word is "get" or "put" or "set" or "delete" or "del" or "cas" or "watch"
-        or "lease" or "lock" or "compact" or "retention" or "export";
+        or "lease" or "lock" or "compact" or "retention";
 
     private static Subcommand Get(CliContext context)
     {

@@ -1,10 +1,9 @@
-using Paxi.Actors.Clients;
-using Paxi.Actors.Journal;
 using Paxi.Actors.Store;
+using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli.Backups;
 
 /// <summary><c>export</c>, and what the subcommands that read its files share.</summary>
 internal static class ExportSubcommands
@@ -16,22 +15,23 @@ internal static class ExportSubcommands
     {
         var file = Inputs.OptionalText("FILE", "the file to write, or - for standard output (default: -)");
         var prefix = Inputs.Word("--prefix", "P", "export only the keys with this prefix");
+        var consistency = ConsistencyOption.Create();
         var common = new CommonOptions();
         var subcommand = new Subcommand(
-            "export", HelpGroup.Store, "Export the keys of one revision to a file", "paxi export keys.jsonl")
+            "export", HelpGroup.Store, "Export the keys of one instant to a file", "paxi export keys.jsonl")
         {
             HasTemporaryFiles = true,
             Notes =
             [
                 "The format is JSON Lines: a header, one line per key, and a last line with the key count. "
                 + "Clients can keep writing during the export.",
-                "Protocols without a total order, such as wpaxos, have no store-wide revision, so each key is read at "
-                + "a different instant.",
+                "With wpaxos, it reads as `paxi backup` does, also with --prefix. A user who may read only some keys "
+                + "needs --consistency per-key there.",
                 "An existing FILE is replaced only on success. Exit status: 0 success, 1 failed, 3 timed out.",
             ],
         };
         subcommand.Add(file);
-        common.AddTo(subcommand, prefix);
+        common.AddTo(subcommand, prefix, consistency);
         subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
         {
             var given = parsed.GetValue(file) ?? "-";
@@ -49,12 +49,18 @@ internal static class ExportSubcommands
                 Files.CheckPlace(path, "FILE");
             }
 
-            var range = KeyRange.Prefix(parsed.GetValue(prefix) ?? "");
+            var target = new BackupFile(context, given) { IsSealed = false };
             return StoreCall.RunAsync(context, common, parsed, cluster, call =>
             {
-                var snapshots = new RangeSnapshotDownload(cluster, call.Client, common.IdOf(parsed));
-                return ExportAsync(
-                    context, call, snapshots.ReadAsync, range, path, isNamed: given != "-", cancellation);
+                var export = new QuorumBackup(context, call, cluster, target, cancellation)
+                {
+                    Range = KeyRange.Prefix(parsed.GetValue(prefix) ?? ""),
+                    Consistency = ConsistencyOption.Read(parsed.GetValue(consistency)),
+                    First = common.IdOf(parsed),
+                };
+                return export.RunAsync(static summary => summary.Revision > 0
+                    ? $"exported {summary.Keys} at revision {summary.Revision}"
+                    : $"exported {summary.Keys}, {QuorumBackup.GuaranteeOf(summary)}");
             }, cancellation);
         });
         return subcommand;
@@ -65,39 +71,6 @@ internal static class ExportSubcommands
         problem is TemporaryFileException ? problem.Message
             : path.Length == 0 ? "FILE must not be empty"
             : $"{(path == "-" ? "standard input" : ValueText.Escape(path))}: {Files.Reason(problem)}");
-
-    /// <param name="path">Null for standard output.</param>
-    /// <param name="isNamed">Whether FILE was a name, such as /dev/stdout. A broken pipe is then an error.</param>
-    private static async Task<int> ExportAsync(
-        CliContext context, StoreCall call, RangeSnapshotSource snapshots, KeyRange range, string? path, bool isNamed,
-        CancellationToken cancellation)
-    {
-        try
-        {
-            using var file = path is null ? null : await Files.LoadAsync(() => new ReplacedFile(path, FileReaders.Owner), cancellation);
-            var target = file?.Stream ?? (isNamed ? context.StrictBytes() : context.Bytes);
-            var summary = await new RevisionExport(call.Client, snapshots, target, isSealed: false)
-                .WriteAsync(new Scan(range) { Timeout = call.Timeout }, cancellation);
-            file?.Commit();
-            var leased = summary.Leased == 0
-                ? ""
-                : $"; {summary.Leased} of them with a lease, which an import skips";
-            var when = summary.Revision == 0
-                ? ", each as it was at some instant during the export"
-                : $" at revision {summary.Revision}";
-            var line = $"exported {summary.Keys}{when}{leased}";
-            return call.Saved(line, isOutputTaken: path is null, json =>
-            {
-                json.WriteNumber("revision", summary.Revision);
-                json.WriteNumber("keys", summary.Keys);
-                json.WriteNumber("leased", summary.Leased);
-            });
-        }
-        catch (Exception problem) when (Files.IsOfThePath(problem))
-        {
-            return call.NotDone(Outcome.Failed, "not written", $"{path ?? "standard output"}: {Files.Reason(problem)}");
-        }
-    }
 
     /// <summary>Keeps only a key's last line in each batch, because a transaction cannot write a key twice.</summary>
     public static IEnumerable<ExportedKey[]> Batches(

@@ -1,0 +1,160 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Node.Backups;
+using Paxi.Node.Cli.Store;
+using Paxi.Node.Common;
+using Paxi.Node.Export;
+using Paxi.Shared;
+
+namespace Paxi.Node.Cli.Backups;
+
+/// <summary>Saves the keys of a running cluster, for <c>backup</c> and <c>export</c>.</summary>
+internal sealed class QuorumBackup(
+    CliContext context, StoreCall call, IClusterAccess cluster, BackupFile target, CancellationToken cancellation)
+{
+    private const string WithoutQuorum =
+        "if the quorum is lost, use `paxi backup` with --read any (servers only), or stop a replica and use --data DIR";
+
+    private ClusterProtocol _protocol = ClusterProtocol.TotalOrder;
+    private BackupLimits? _limits;
+    private bool _hasQuorum;
+
+    public KeyRange Range { get; init; } = KeyRange.All;
+
+    public BackupConsistency Consistency { get; init; }
+
+    /// <summary>The replica that should send the values; null for the nearest.</summary>
+    public ReplicaId? First { get; init; }
+
+    /// <summary>What a file without a revision guarantees.</summary>
+    public static string GuaranteeOf(ExportSummary summary) => summary.HasWholeTransactions
+        ? $"with whole transactions, {(summary.IsOneInstant ? "all" : "but not")} at one instant"
+        : "consistent only for each key";
+
+    /// <param name="describe">The line that reports the saved file.</param>
+    /// <returns>The exit status.</returns>
+    public async Task<int> RunAsync(Func<ExportSummary, string> describe)
+    {
+        try
+        {
+            var summary = await SaveAsync();
+            var line = describe(summary) + BackupFile.Leased(summary);
+            return call.Saved(line, isOutputTaken: target.Path is null, json =>
+            {
+                json.WriteNumber("keys", summary.Keys);
+                json.WriteNumber("leased", summary.Leased);
+                json.WriteBoolean(ExportFile.OneInstant, summary.IsOneInstant);
+                json.WriteBoolean(ExportFile.WholeTransactions, summary.HasWholeTransactions);
+                json.WriteNumber("revision", summary.Revision);
+            });
+        }
+        catch (InconsistentException weak)
+        {
+            return call.NotDone(Outcome.Failed, "not written", weak.Message);
+        }
+        catch (PaxiException fault) when (!cancellation.IsCancellationRequested && !_hasQuorum
+            && fault.Reply.FailureKind is not (FailureKind.PermissionDenied or FailureKind.ClusterReplaced))
+        {
+            return call.NotDone(fault.Reply with { Error = $"{fault.Reply.Error}; {WithoutQuorum}" });
+        }
+        catch (Exception problem) when (Files.IsOfThePath(problem))
+        {
+            return call.NotDone(Outcome.Failed, "not written", $"{target}: {Files.Reason(problem)}");
+        }
+    }
+
+    private async Task<ExportSummary> SaveAsync()
+    {
+        var perKey = await ClusterKeys.OpenPerKeyAsync(call, cluster, Range, cancellation);
+        _hasQuorum = perKey is null;
+        _limits = target.IsSealed ? await ClusterLimits.ReadAsync(call, cluster, cancellation) : null;
+        if (perKey is null)
+        {
+            return await SaveRevisionAsync();
+        }
+
+        // Scans of single keys exist only without a total order.
+        if (perKey.HasScans)
+        {
+            _protocol = await ClusterProtocol.WithoutOrderAsync(call, cluster, cancellation);
+        }
+
+        await cluster.FollowVotersAsync(cancellation);
+        return Consistency == BackupConsistency.PerKey ? await SaveEachKeyAsync(perKey) : await SaveTransactionsAsync();
+    }
+
+    private Task<ExportSummary> SaveRevisionAsync()
+    {
+        var snapshots = new RangeSnapshotDownload(cluster, call.Client, First);
+        var scan = new Scan(Range) { Timeout = call.Timeout };
+        return target.WriteAsync(
+            file => new RevisionExport(call.Client, snapshots.ReadAsync, file, target.IsSealed) { Limits = _limits }
+                .WriteAsync(scan, cancellation),
+            cancellation);
+    }
+
+    private async Task<ExportSummary> SaveTransactionsAsync()
+    {
+        var requiresInstant = Consistency == BackupConsistency.Instant;
+        var lack = requiresInstant ? "the keys cannot be saved at one instant" : "transactions cannot be kept whole";
+        const string Weaker = "--consistency per-key accepts a file that may have part of a transaction";
+        if (!_protocol.RecordsTransactions)
+        {
+            throw new InconsistentException($"{lack}: the store has no revisions; {Weaker}");
+        }
+
+        using var download = new TransactionalDownload(cluster, call.Client, First, call.Timeout, requiresInstant);
+        if (await download.FetchAsync(cancellation) is { } obstacle)
+        {
+            var advice = cluster.IsForwarded ? Weaker : $"{Weaker}; {WithoutQuorum}";
+            throw new InconsistentException($"{lack}: {obstacle}; {advice}");
+        }
+
+        if (download.WhyNoInstant is { } reason)
+        {
+            context.Error.WriteLine("warning: The file does not show one instant, so it may have a write but lack an "
+                + $"earlier write of another key. Repeat the command when this is resolved: {reason}.");
+        }
+
+        return await target.WriteAsync(
+            async file =>
+            {
+                var writer = new ExportWriter(file, revision: 0, target.IsSealed)
+                {
+                    HasWholeTransactions = true,
+                    IsOneInstant = download.WhyNoInstant is null,
+                    Limits = _limits,
+                };
+                var highest = await download.WriteAsync(writer, Range, cancellation);
+                return await writer.EndAsync(await OriginAsync(highest), cancellation);
+            },
+            cancellation);
+    }
+
+    private Task<ExportSummary> SaveEachKeyAsync(PerKeyReader keys) => target.WriteAsync(
+        file => ExportFile.WriteAsync(
+            keys.ReadAsync(cancellation), revision: 0, file, target.IsSealed, () => OriginAsync(keys.HighestRevision),
+            _limits, cancellation),
+        cancellation);
+
+    /// <param name="revision">The highest revision of a saved key.</param>
+    private async Task<BackupOrigin?> OriginAsync(long revision)
+    {
+        var origin = (await ClusterFloors.ReadAsync(cluster, cancellation)).ToOrigin(revision);
+        if (origin is not null || !_protocol.HasFloors)
+        {
+            return origin;
+        }
+
+        if (target.IsSealed)
+        {
+            context.Error.WriteLine("warning: The backup has no floors and no placement rules, because no replica "
+                + "reported them. Check that this machine reaches the servers' http-address.");
+        }
+
+        return new BackupOrigin(ClockFloor.Microseconds(DateTimeOffset.UtcNow), revision, Fence: 0, Placement: null);
+    }
+
+    private sealed class InconsistentException(string message) : Exception(message);
+}

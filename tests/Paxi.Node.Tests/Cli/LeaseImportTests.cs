@@ -1,0 +1,141 @@
+using System.Reflection;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+using Paxi.KeyValue.Mvcc;
+using Paxi.Node.Export;
+using Paxi.Protocols;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Node.Tests.Cli;
+
+/// <summary>Keys with a lease in exports, imports and restores.</summary>
+[Trait("Category", "medium")]
+public sealed class LeaseImportTests : CommandLineSpec
+{
+    private static readonly TimeSpan s_hour = TimeSpan.FromHours(1);
+
+    [Theory]
+    [InlineData("import")]
+    [InlineData("restore")]
+    public async Task Keys_share_their_lease_again(string verb)
+    {
+        await using var replica = await StartAsync("paxos");
+        var file = FileWith(7, Line("a", "1f", 3600), Line("b", "1f", 3600));
+
+        Assert.Equal(0, (await RunAsync(verb, file)).Status);
+
+        var lease = (LeaseResult)(await replica.Client.SendAsync(new GetLease(0x1f) { WantsKeys = true })).Store!;
+        Assert.Equal(s_hour, lease.TimeToLive);
+        Assert.Equal(["a", "b"], lease.Keys);
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("m2paxos")]
+    public async Task A_key_with_another_lease_stays_with_its_holder(string algorithm)
+    {
+        await using var replica = await StartAsync(algorithm);
+        await replica.Client.PutAsync(new Put("leader", "successor") { TimeToLive = s_hour });
+        await replica.Client.PutAsync(new Put("plain", "later"));
+        var file = FileWith(0, Line("leader", "1f", 3600), Line("plain", "2f", 3600));
+
+        Assert.Equal("imported 1; skipped 1 with another lease in the cluster\n", (await RunAsync("import", file)).Out);
+        Assert.Equal("imported 1; skipped 1 with another lease in the cluster\n", (await RunAsync("import", file)).Out);
+
+        Assert.Equal("successor", await replica.Client.GetStringAsync("leader"));
+        Assert.Equal("saved", await replica.Client.GetStringAsync("plain"));
+    }
+
+    [Fact]
+    public async Task The_former_holder_of_a_lock_cannot_renew_it()
+    {
+        await using var replica = await StartAsync("paxos");
+
+        Assert.Equal(0, (await RunAsync("restore", FileWith(7, Line("job/1f", "1f", 3600)))).Status);
+
+        Assert.DoesNotContain((await replica.Client.GetEntryAsync("job/1f"))!.Lease, (long[])[0, 0x1f]);
+    }
+
+    [Theory]
+    [InlineData("import")]
+    [InlineData("restore")]
+    public async Task A_file_without_the_time_to_live_needs_the_option(string verb)
+    {
+        await using var replica = await StartAsync("paxos");
+        var file = FileWith(7, """{"key":"a","value":"v"}""", Line("b", "1f", null));
+
+        var refused = await RunAsync(verb, file);
+        Assert.Matches("^1 .*no TTL for 1 key.*--ttl", $"{refused.Status} {refused.Error}");
+        Assert.Null(await replica.Client.GetEntryAsync("a"));
+
+        Assert.Equal(0, (await RunAsync(verb, file, "--ttl", "3600")).Status);
+        Assert.Equal(s_hour, ((LeaseResult)(await replica.Client.SendAsync(new GetLease(0x1f))).Store!).TimeToLive);
+    }
+
+    [Fact]
+    public void An_earlier_file_of_wpaxos_has_the_time_to_live_in_the_id()
+    {
+        using var file = File.OpenRead(FileWith(0, Line("k", "40000014f3a1c2d7", null)));
+
+        Assert.Equal(TimeSpan.FromSeconds(10), new ExportReader(file).Entries().Single().Lease.TimeToLive);
+    }
+
+    [Fact]
+    public async Task A_protocol_without_leases_gets_no_key()
+    {
+        await using var replica = await StartAsync("epaxos");
+
+        var refused = await RunAsync("import", FileWith(7, """{"key":"a","value":"v"}""", Line("b", "1f", 60)));
+
+        Assert.Matches("^1 .*has no leases", $"{refused.Status} {refused.Error}");
+        Assert.Null(await replica.Client.GetStringAsync("a"));
+    }
+
+    [Fact]
+    public async Task A_lease_that_expires_before_its_key_is_written_is_granted_again()
+    {
+        await using var replica = await StartAsync("paxos");
+        Cluster.Store = DispatchProxy.Create<IPaxiClient, InterferenceTests.Interceptor>();
+        var (interceptor, grants) = ((InterferenceTests.Interceptor)Cluster.Store, 0);
+        interceptor.Inner = replica.Client;
+        interceptor.Answer = command =>
+            command is GrantLease && ++grants == 1 ? Task.FromResult(new Reply { Outcome = Outcome.Done }) : null;
+
+        Assert.Equal("imported 1\n", (await RunAsync("import", FileWith(7, Line("k", "1f", 3600)))).Out);
+        Assert.Equal(0x1f, (await replica.Client.GetEntryAsync("k"))!.Lease);
+    }
+
+    [Fact]
+    public async Task A_key_whose_lease_ends_during_an_export_is_saved_with_what_became_of_it()
+    {
+        const long Ended = 0x1f;
+        await using var replica = await StartAsync("paxos");
+        var moved = await replica.Client.PutAsync(new Put("moved", "v") { TimeToLive = s_hour });
+        await replica.Client.PutAsync(new Put("detached", "v"));
+        string[] keys = ["moved", "detached", "deleted"];
+
+        var leases = await new LeaseLookup(replica.Client, null, default)
+            .FindAsync(keys.Select(static key => new RangeSnapshotEntry(key, default, Ended)));
+
+        Assert.Equal([new(moved.GrantedLease, s_hour), default, new(Ended, StoreLimits.MinTimeToLive)], leases);
+    }
+
+    private static string Line(string key, string lease, int? seconds) =>
+        $$"""{"key":"{{key}}","value":"saved","lease":"{{lease}}"{{(seconds is null ? "" : $",\"ttl\":{seconds}")}}}""";
+
+    private string FileWith(long revision, params string[] lines) => Write("keys.jsonl", $$"""
+        {"paxi_export":1,"revision":{{revision}}}
+        {{string.Join('\n', lines)}}
+        {"end":true,"count":{{lines.Length}}}
+        """);
+
+    private async Task<InMemoryReplica> StartAsync(string algorithm)
+    {
+        var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(algorithm));
+        Cluster.Store = replica.Client;
+        Cluster.RunWithoutFloors(algorithm);
+        return replica;
+    }
+}
