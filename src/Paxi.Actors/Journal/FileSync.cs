@@ -10,6 +10,10 @@ internal static class FileSync
     private const int InvalidArgument = 22;
 
     private static readonly int s_notSupported = OperatingSystem.IsLinux() ? 95 : 45;
+    private static readonly Lazy<FSync> s_fsync = new(FindFSync);
+
+    [UnmanagedFunctionPointer(CallingConvention.Cdecl, SetLastError = true)]
+    private delegate int FSync(SafeFileHandle file);
 
     /// <exception cref="IOException">The content may not be on disk.</exception>
     public static void Flush(FileStream file)
@@ -47,14 +51,17 @@ internal static class FileSync
         int error;
         do
         {
-            error = FSync(file) == 0 ? 0 : Marshal.GetLastPInvokeError();
+            error = s_fsync.Value(file) == 0 ? 0 : Marshal.GetLastPInvokeError();
         }
         while (error == Interrupted);
 
         return error;
     }
 
-    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static extern int FSync(SafeFileHandle file);
+    /// <summary>
+    /// Finds fsync in the whole process, as the linker does for RocksDB. An import from libc would bypass a preloaded
+    /// library that replaces it.
+    /// </summary>
+    private static FSync FindFSync() => Marshal.GetDelegateForFunctionPointer<FSync>(
+        NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), "fsync"));
 }

@@ -99,7 +99,8 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send, LockFloor? flo
         return import.IsWritten ? Done : Skip();
     }
 
-    private Reply Skip()
+    /// <summary>Counts a key that is left as it is.</summary>
+    public Reply Skip()
     {
         Interlocked.Increment(ref _skipped);
         return Done;

@@ -58,6 +58,20 @@ public sealed class LeaseImportTests : CommandLineSpec
         Assert.DoesNotContain((await replica.Client.GetEntryAsync("job/1f"))!.Lease, (long[])[0, 0x1f]);
     }
 
+    [Fact]
+    public async Task An_import_into_a_used_cluster_does_not_take_a_released_lock_again()
+    {
+        await using var replica = await StartAsync("paxos");
+        await replica.Client.PutAsync(new Put("k", "v"));
+        await using (await replica.Client.AcquireLockAsync("job"))
+        {
+            Assert.Equal(0, (await RunAsync("export", PathOf("held"))).Status);
+        }
+
+        Assert.Equal("imported 1; skipped 1 of locks\n", (await RunAsync("import", PathOf("held"))).Out);
+        Assert.Null(await replica.Client.LeaderAsync("job"));
+    }
+
     [Theory]
     [InlineData("import")]
     [InlineData("restore")]

@@ -567,11 +567,13 @@ public sealed class BackupTests
     [Trait("Category", "processes")]
     public async Task A_key_keeps_its_time_to_live(string from, string to, string save, string load)
     {
-        await using var source = new TestCluster(1, $"algorithm = {from}");
-        await using var target = new TestCluster(1, $"algorithm = {to}\njournal = memory");
+        await using var source = new TestCluster(2, $"algorithm = {from}");
+        await using var target = new TestCluster(2, $"algorithm = {to}\njournal = memory");
         var (first, second) = (Path.Combine(source.Directory, "first"), Path.Combine(source.Directory, "second"));
-        await Task.WhenAll(source.StartAsync(1), target.StartAsync(1));
+        await Task.WhenAll(source.StartAsync(1, 2), target.StartAsync(1, 2));
         Assert.StartsWith("0 ", await RunAsync(source, "put", "k", "v", "--ttl", "30d"));
+        await source.UntilAsync("the saved replica has the key", async () =>
+            await RunAsync(source, "get", "k", "--read", "any") == "0 v\n");
 
         Assert.StartsWith("0 ", await RunAsync(source, [.. save.Split(' '), first]));
         Assert.Matches("^0 [a-z]+ 1( key)?\n", await RunAsync(target, load, first));

@@ -121,7 +121,7 @@ internal static class BackupSubcommands
             Notes =
             [
                 "The format and checksum are verified before anything is written. Each lease starts again with its "
-                + "full TTL. A lock that is held or has been used since is not changed.",
+                + "full TTL. A lock that is held in the cluster keeps its holder.",
                 "If the protocol has a total order, new revisions and fencing tokens are higher than those of "
                 + "the old cluster, and every running watch fails.",
                 "With wpaxos, they are higher too. Placement rules that differ from those of the backup are reported, "

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Client.WatchesAndLeases;
+using Paxi.Core.Commands;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
@@ -80,6 +81,12 @@ internal static class ImportSubcommand
                 throw StoreClient.Fault(unmarked);
             }
 
+            // In a cluster that is in use, the lock's holder still has this key, or has released it.
+            Task<Reply> WriteLeasedAsync(ExportedKey entry) =>
+                LockWrites.IsLockLease(entry.Lease.Id) && !preparation.IsIntoNewCluster
+                    ? Task.FromResult(locks.Skip())
+                    : leases.WriteAsync(entry);
+
             // Without a total order, a transaction takes four rounds, and cannot span placement rules.
             var keysInCommand = hasNoOrder ? 1 : ExportSubcommands.KeysOfBatch;
             bool IsOffset(ExportedKey entry) => !hasNoOrder && OffsetImport.Takes(entry) && !LockImport.Takes(entry);
@@ -94,8 +101,7 @@ internal static class ImportSubcommand
                         .Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
                         .Select(puts => call.DoAsync<ConditionalResult>(new Conditional([], puts, []))),
                     .. lasting.Where(LockImport.Takes).Select(entry => RequireAsync(locks.WriteAsync(entry))),
-                    .. batch.Where(static entry => entry.IsLeased)
-                        .Select(entry => RequireAsync(leases.WriteAsync(entry))),
+                    .. batch.Where(static entry => entry.IsLeased).Select(WriteLeasedAsync).Select(RequireAsync),
                     .. lasting.Where(IsOffset).Select(entry =>
                         call.DoAsync<ConditionalResult>(OffsetImport.CommandFor(entry, DateTimeOffset.UtcNow))),
                 ];

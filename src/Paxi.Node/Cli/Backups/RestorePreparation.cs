@@ -17,6 +17,9 @@ namespace Paxi.Node.Cli.Backups;
 internal sealed class RestorePreparation(
     CliContext context, IClusterAccess cluster, ClusterProtocol protocol, ExportSummary summary, ExportNeeds needs)
 {
+    /// <summary>Whether <see cref="BeforeImportAsync"/> has found that the import is a restore.</summary>
+    public bool IsIntoNewCluster { get; private set; }
+
     private long? SavedAt => summary.Origin?.Time;
 
     private long Revision => Aged(Math.Max(summary.Revision, summary.Origin?.Revision ?? 0));
@@ -74,22 +77,24 @@ internal sealed class RestorePreparation(
                 return WithoutFloors();
             }
 
+            IsIntoNewCluster = true;
             await CheckQuotaAsync(cancellation);
             return await RaiseAsync(call, await ReadFloorsAsync(cancellation), cancellation);
         }
 
         // A store that has reached the file's revision may be the one that the file came from.
         var status = await call.DoAsync<StoreStatus>(new GetStoreStatus());
-        if (status.Keys == 0 && (status.Revision <= 1 || status.Revision < summary.Revision))
+        var isBehind = status.Revision < Math.Max(summary.Revision, summary.Origin?.Revision ?? 0);
+        if (status.Keys == 0 && (status.Revision <= 1 || isBehind))
         {
+            IsIntoNewCluster = true;
             await CheckQuotaAsync(cancellation);
             await BumpAsync(call, cancellation);
         }
-        else if (status.Revision < summary.Revision)
+        else if (isBehind)
         {
-            Warn($"The file is at revision {summary.Revision}, and this cluster only at "
-                + $"{status.Revision}. If clients keep revisions or fencing tokens of the file's cluster, run "
-                + "`paxi bump-revision` before you start them.");
+            Warn($"The file has higher revisions than this cluster, which is at {status.Revision}. If clients keep "
+                + "revisions or fencing tokens of the file's cluster, run `paxi bump-revision` before you start them.");
         }
 
         return null;
