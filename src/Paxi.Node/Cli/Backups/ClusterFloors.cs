@@ -17,7 +17,7 @@ namespace Paxi.Node.Cli.Backups;
 /// A cluster's floors: the lower bounds of new revisions and fencing tokens (see ClockFloor.cs). A backup saves them,
 /// and a restore raises them.
 /// </summary>
-/// <param name="reports">Empty if the protocol or the release reports none.</param>
+/// <param name="reports">Empty if the protocol reports none.</param>
 internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId, FloorsStatus> reports)
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
@@ -30,11 +30,7 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
     public bool CanRaise => Voters.Any();
 
-    /// <summary>The replicas of releases up to 0.5.0, which apply the revision floor only to new keys.</summary>
-    public IEnumerable<ReplicaId> Outdated =>
-        reports.Where(static report => !report.Value.RaisesExistingKeys).Select(static report => report.Key);
-
-    /// <summary>The voters without a report, any of which may be <see cref="Outdated"/>.</summary>
+    /// <summary>The voters without a report.</summary>
     public IEnumerable<string> Silent => (Newest?.Voters ?? []).Except(reports.Keys.Select(static id => id.ToString()));
 
     /// <summary>Null if the floors can be raised.</summary>

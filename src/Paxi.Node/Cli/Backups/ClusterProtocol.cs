@@ -13,7 +13,7 @@ using Paxi.Shared;
 
 namespace Paxi.Node.Cli.Backups;
 
-/// <summary>What a cluster runs. A client's file is used only if it agrees with the cluster's answers.</summary>
+/// <summary>What a cluster runs. It is taken from the cluster's answers, not from a client's file.</summary>
 /// <param name="settings">The cluster's settings; null with a total order, where none of them matters here.</param>
 internal sealed class ClusterProtocol(PaxiSettings? settings)
 {
@@ -96,20 +96,9 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
 
     /// <summary>The cluster is asked first, because a client works with any algorithm in its file.</summary>
     private static async Task<ClusterProtocol> DescribeAsync(
-        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
-    {
-        try
-        {
-            return new(await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation));
-        }
-        catch (PaxiFailedException) when (KnownProtocols.Named(cluster.Settings.Algorithm)?.Promises.OneLog == false)
-        {
-            // Old embedded replicas describe nothing. The default has a total order, so the user chose this one.
-            return new(cluster.Settings);
-        }
-    }
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>
+        new(await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation));
 
-    /// <summary>Release 0.1.0, which has neither revisions nor locks, rejects the probe as invalid.</summary>
-    private static bool IsAnswer(Reply reply) => reply is { Outcome: Outcome.Done } or { Store: StoreRefusal }
-        or { FailureKind: FailureKind.PermissionDenied or FailureKind.Invalid };
+    private static bool IsAnswer(Reply reply) =>
+        reply is { Outcome: Outcome.Done } or { Store: StoreRefusal } or { FailureKind: FailureKind.PermissionDenied };
 }

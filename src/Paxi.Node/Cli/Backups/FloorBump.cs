@@ -76,13 +76,9 @@ internal sealed class FloorBump(
         return !floors.CanRaise
             ? "the protocol has no total order, and no replica can raise its floors. That needs wpaxos with a finished "
                 + $"upgrade, the replicas' own addresses, and the permission to read their members. Otherwise {setting}"
-            : floors.Outdated.Any()
-            ? $"release 0.5.0 or earlier runs on {string.Join(", ", floors.Outdated)}, and cannot raise the revisions "
-                + $"of existing keys; upgrade it, or {setting}"
             : floors.Silent.Any()
-            ? $"no floors were reported by {string.Join(", ", floors.Silent)}, which may run a release that cannot "
-                + "raise the revisions of existing keys; start every voter or remove those that are lost, check "
-                + "`paxi status`, and run the command again"
+            ? $"no floors were reported by {string.Join(", ", floors.Silent)}; start every voter or remove those that "
+                + "are lost, check `paxi status`, and run the command again"
             : null;
     }
 

@@ -14,7 +14,7 @@ internal enum FloorsObstacleKind
     /// <summary>The command has no port at which it could ask, so repeating it would not help.</summary>
     NoPort,
 
-    /// <summary>The configuration lacks the REST ports of servers of release 0.7.0 or earlier.</summary>
+    /// <summary>The configuration lacks the REST ports of the servers.</summary>
     NoHttpAddress,
 
     /// <summary>No voter has answered, so it is unknown whether the cluster stores floors.</summary>
@@ -39,7 +39,7 @@ internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
             return new(FloorsObstacleKind.Denied, denied.Problem!);
         }
 
-        if (answers.Any(SpeaksForCluster))
+        if (answers.Any(IsOfVoter))
         {
             return new(FloorsObstacleKind.NotUpgraded, "the upgrade is not finished; run `paxi upgrade finish`");
         }
@@ -59,14 +59,7 @@ internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
 
         bool IsMajority(Func<ReplicaAnswer<FloorsStatus>, bool> counts) => answers.Count(counts) > answers.Length / 2;
 
-        bool SpeaksForCluster(ReplicaAnswer<FloorsStatus> answer) => answer.Value switch
-        {
-            // Releases up to 0.4.0 answer with another text.
-            null => answer.HasResponded,
-
-            // Release 0.5.0 does not say whether it is a voter.
-            { Voters: [] } => IsMajority(static other => other.HasResponded),
-            var report => report.Voters.Contains(answer.Id.ToString()),
-        };
+        static bool IsOfVoter(ReplicaAnswer<FloorsStatus> answer) =>
+            answer.Value is { } report && report.Voters.Contains(answer.Id.ToString());
     }
 }
