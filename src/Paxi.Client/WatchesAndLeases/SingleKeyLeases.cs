@@ -95,7 +95,10 @@ internal sealed class SingleKeyLeases(StoreClient store)
             bound.Add(binding);
         }
 
-        var reply = await send(Starting(operation), cancellation).ConfigureAwait(false);
+        var sending = bound.TrueForAll(static binding => binding.IsWritten)
+            ? send(operation, cancellation)
+            : new LeaseStart(store, operation).SendAsync(Starting, send, cancellation);
+        var reply = await sending.ConfigureAwait(false);
         if (reply.Outcome == Outcome.Unknown)
         {
             return reply;
@@ -122,7 +125,7 @@ internal sealed class SingleKeyLeases(StoreClient store)
     private bool IsOwn(Put put) =>
         _held.TryGetValue(put.Lease, out var binding) && binding.Lease is { Lost.IsCancellationRequested: false };
 
-    /// <summary>Marks the puts that start a lease. A start is unconditional, so later puts get no mark.</summary>
+    /// <summary>Marks the puts that start a lease. Later puts get no mark, so the store checks them.</summary>
     private StoreOperation Starting(StoreOperation operation) => operation switch
     {
         Put put when IsOwn(put) && _held.GetValueOrDefault(put.Lease) is { IsWritten: false } =>

@@ -57,6 +57,75 @@ public sealed class SingleKeyLeaseTests : IDisposable
         Assert.Equal(successor.Id, (await Client.GetEntryAsync("k"))!.Lease);
     }
 
+    [Theory]
+    [InlineData("put", "k")]
+    [InlineData("then", "k")]
+    [InlineData("then", "other")]
+    [InlineData("then", "deleted")]
+    [InlineData("else", "other")]
+    public async Task A_late_first_put_fails_and_leaves_the_keys_of_a_successor(string form, string taken)
+    {
+        var lease = await Client.GrantLeaseAsync(TimeToLive);
+        StoreOperation[] writes =
+            [PutOf("k", lease), new Put("other", "old"), new DeleteRange(KeyRange.Of("deleted"))];
+        var isFirst = true;
+        _client.Network = (command, execute) =>
+        {
+            if (IsPutOf("k", command) && isFirst)
+            {
+                isFirst = false;
+                ((HeldLease)lease).Detach();
+                Execute(new Put(taken, "successor"));
+            }
+
+            return DeliverAsync(command, execute);
+        };
+
+        var refused = await Assert.ThrowsAsync<StoreRefusedException>(() => form switch
+        {
+            "put" => Client.PutAsync(PutOf("k", lease)),
+            "then" => Client.TransactIfAsync([], writes),
+            _ => Client.TransactIfAsync([Condition.ModifiedAt("absent", 9)], [], writes),
+        });
+
+        Assert.Equal(StoreFault.NoSuchLease, refused.Fault);
+        var entry = await Client.GetEntryAsync(taken);
+        Assert.Equal(("successor", 0), (entry?.Text, entry?.Lease));
+    }
+
+    [Fact]
+    public async Task A_first_put_replaces_a_competing_write_while_its_lease_is_held()
+    {
+        var lease = await Client.GrantLeaseAsync(TimeToLive);
+        var competing = 2;
+        _client.Network = (command, execute) =>
+        {
+            if (IsPutOf("k", command) && competing-- > 0)
+            {
+                Execute(new Put("k", "competitor"));
+            }
+
+            return DeliverAsync(command, execute);
+        };
+
+        var result = await Client.PutAsync(PutOf("k", lease) with { WantsPrevious = true });
+
+        var entry = await Client.GetEntryAsync("k");
+        Assert.Equal((lease.Id, result.Revision), (entry!.Lease, entry.ModRevision));
+        Assert.Equal("competitor", result.Previous?.Text);
+    }
+
+    [Fact]
+    public async Task A_first_put_fails_without_effect_if_its_read_gets_no_answer()
+    {
+        var lease = await Client.GrantLeaseAsync(TimeToLive);
+        _client.Network = static (_, _) => Task.FromResult(UnsteadyClient.Silence);
+
+        await Assert.ThrowsAsync<PaxiFailedException>(() => Client.PutAsync(PutOf("k", lease)));
+
+        Assert.DoesNotContain(_client.Sent, static command => IsPutOf("k", command));
+    }
+
     [Fact]
     public async Task After_a_put_of_unknown_outcome_a_renewal_shows_that_the_key_is_written()
     {
@@ -97,7 +166,8 @@ public sealed class SingleKeyLeaseTests : IDisposable
         var lease = await Client.GrantLeaseAsync(TimeToLive);
         var answer = new TaskCompletionSource<Reply>();
         _client.Network = (command, execute) =>
-            command is not Put { Key: "k" } || other == Outcome.Done ? DeliverAsync(command, execute)
+            !IsPutOf("k", command) || command is Conditional { When.Count: > 1 } || other == Outcome.Done
+                ? DeliverAsync(command, execute)
             : other is null ? answer.Task
             : Task.FromResult(UnsteadyClient.Silence);
         var put = Record.ExceptionAsync(() => Client.PutAsync(PutOf("k", lease)));
@@ -112,13 +182,21 @@ public sealed class SingleKeyLeaseTests : IDisposable
 
     private static Put PutOf(string key, ILease lease) => new(key, default) { Lease = lease.Id };
 
+    private static bool IsPutOf(string key, Command command) => command switch
+    {
+        Put put => put.Key == key && !KeyLeases.IsRenewal(put),
+        Conditional conditional => conditional.Then.Concat(conditional.Else).Any(part => IsPutOf(key, part)),
+        _ => false,
+    };
+
     /// <returns>The command as it was sent. It has not been executed.</returns>
     private async Task<Command> PutWithoutAnswerAsync(Put put)
     {
-        _client.Network = static (_, _) => Task.FromResult(UnsteadyClient.Silence);
+        _client.Network = (command, execute) =>
+            IsPutOf(put.Key, command) ? Task.FromResult(UnsteadyClient.Silence) : DeliverAsync(command, execute);
         await Assert.ThrowsAsync<PaxiUnknownOutcomeException>(() => Client.PutAsync(put));
         _client.Network = DeliverAsync;
-        return _client.Sent.OfType<Put>().Last();
+        return _client.Sent.Last(command => IsPutOf(put.Key, command));
     }
 
     /// <summary>Ends when the client has acted on the result of the next renewal.</summary>
