@@ -33,7 +33,8 @@ public sealed class LostRegionTests(ITestOutputHelper output)
 
         await cluster.UntilPutAsync(2, "east-key", "isolated");
         await clients.UntilAcknowledgedAsync(30);
-        Assert.Contains("still answers", await LeaveAsync(1, "--accept-loss"), StringComparison.Ordinal);
+        Assert.Contains("still answers", await LeaveAsync(1, "--accept-loss", "--lock-ttl", "3"),
+            StringComparison.Ordinal);
 
         await cluster.KillAsync(2);
         Assert.Matches("(?s)last heard.*\"east-\": MAY LOSE.*paxi leave 3 --accept-loss", await LeaveAsync(1));
@@ -47,8 +48,10 @@ public sealed class LostRegionTests(ITestOutputHelper output)
         await clients.UntilAcknowledgedAsync(30);
         Assert.Matches(": 1.1, 2.1$", await LeaveAsync(0, "--accept-loss", "--lock-ttl", "3"));
         await AssertRestoredAsync(1);
-        await RunAsync(0, PaxiProcess.Start("leave", "3", "--accept-loss", "--at", cluster.Rest[0].ToString()));
-        await RunAsync(2, PaxiProcess.Start("leave", "9", "--accept-loss", "--at", cluster.Rest[0].ToString()));
+        await RunAsync(0, PaxiProcess.Start(
+            "leave", "3", "--accept-loss", "--lock-ttl", "3", "--at", cluster.Rest[0].ToString()));
+        await RunAsync(2, PaxiProcess.Start(
+            "leave", "9", "--accept-loss", "--lock-ttl", "3", "--at", cluster.Rest[0].ToString()));
 
         cluster.StartWith(2, "--join", cluster.Rest[0].ToString());
         await cluster.UntilAsync("the old disk is refused", async () =>

@@ -62,7 +62,7 @@ public sealed class MemberVerbTests : CommandLineSpec
             "/members?accept-loss=2&lock-ttl=30&wait=3600" => (code, last),
             _ => (HttpStatusCode.OK, _epoch + ", 2.1\n"),
         };
-        var ran = await RunAsync("leave 2 --accept-loss");
+        var ran = await RunAsync("leave 2 --accept-loss --lock-ttl 30");
 
         Assert.Equal(status, ran.Status);
         Assert.StartsWith("Zone 2 is silent.", ran.Error, StringComparison.Ordinal);
@@ -81,8 +81,9 @@ public sealed class MemberVerbTests : CommandLineSpec
 
     /// <summary>The replicas ignore the new parameters, as those of release 0.3.0 do.</summary>
     [Theory]
-    [InlineData("leave 2 --accept-loss", 1, "upgrade the surviving replicas")]
-    [InlineData("leave 3 --accept-loss", 2, "zone 3 has no voter")]
+    [InlineData("leave 2 --accept-loss --lock-ttl 5", 1, "upgrade the surviving replicas")]
+    [InlineData("leave 3 --accept-loss --lock-ttl 5", 2, "zone 3 has no voter")]
+    [InlineData("leave 2 --accept-loss", 2, "--accept-loss needs --lock-ttl")]
     [InlineData("leave 2 --lock-ttl 5", 2, "--lock-ttl needs --accept-loss")]
     public async Task No_removal_is_requested_if_it_is_impossible_or_complete(string line, int status, string message)
     {
@@ -95,7 +96,7 @@ public sealed class MemberVerbTests : CommandLineSpec
     }
 
     [Fact]
-    public async Task The_suggested_removal_waits_for_the_longest_default_lock()
+    public async Task The_suggested_removal_leaves_the_lock_ttl_to_the_operator()
     {
         Cluster.Replica = (_, path) => path switch
         {
@@ -105,7 +106,8 @@ public sealed class MemberVerbTests : CommandLineSpec
         };
 
         Assert.Contains(
-            "`paxi leave 2 --accept-loss --lock-ttl 120`", (await RunAsync("leave 2")).Error, StringComparison.Ordinal);
+            "`paxi leave 2 --accept-loss --lock-ttl SECONDS`", (await RunAsync("leave 2")).Error,
+            StringComparison.Ordinal);
     }
 
     [Fact]

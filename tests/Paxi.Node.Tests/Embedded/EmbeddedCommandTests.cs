@@ -76,7 +76,7 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await ExpectAsync(0, "1.1\n", $"owner a&b --at {shop.At}");
         await ExpectAsync(0, "any 1 zone", $"placement apply {rules} --at {shop.At}");
         Assert.Matches("(?s)ca/ +1 +0.*eu/ +2", (await ExpectAsync(0, "", $"placement --at {shop.At}")).Out);
-        await ExpectAsync(1, "still answers", $"leave 3 --accept-loss --at {shop.At}");
+        await ExpectAsync(1, "still answers", $"leave 3 --accept-loss --lock-ttl 0 --at {shop.At}");
         await shop.Systems[2].Terminate();
         await new Polling(s_timeout).UntilAsync(
             async () => (await RunAsync($"leave 3 --accept-loss --lock-ttl 0 --at {shop.At}")).Status == 0,

@@ -13,8 +13,8 @@ internal sealed class LostZoneRemoval(
     CliContext context, IClusterAccess cluster, ushort zone, IReadOnlyList<ReplicaAnswer<Epoch>> answers,
     ReplicaId[] voters)
 {
-    /// <summary>The longest default TTL of any kind of lock, which is that of an Akka lease.</summary>
-    private const int SuggestedLockSeconds = 120;
+    public const string LockTtlAdvice = "Pass the longest TTL of any lock or lease that your programs use, or a lock "
+        + "can get two holders. The longest default TTL is that of an Akka lease, 120 s.";
 
     private IEnumerable<ReplicaId> Answering =>
         answers.Where(static answer => answer.HasResponded).Select(static answer => answer.Id).Intersect(voters);
@@ -30,9 +30,8 @@ internal sealed class LostZoneRemoval(
             && await ReportAsync(cancellation) is null)
         {
             context.Error.WriteLine($"If zone {zone} is lost for good, make sure that its replicas stay stopped, "
-                + $"and run `paxi leave {zone} --accept-loss --lock-ttl {SuggestedLockSeconds}`.");
-            context.Error.WriteLine("That covers the default TTLs of all locks and leases. If you use a longer TTL, "
-                + "pass it instead, or a lock can get two holders.");
+                + $"and run `paxi leave {zone} --accept-loss --lock-ttl SECONDS`.");
+            context.Error.WriteLine(LockTtlAdvice);
         }
     }
 

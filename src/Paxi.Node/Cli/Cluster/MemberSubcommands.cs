@@ -15,9 +15,6 @@ namespace Paxi.Node.Cli.Cluster;
 /// </summary>
 internal static class MemberSubcommands
 {
-    /// <summary>Three times the default TTL of a lock.</summary>
-    private const int DefaultLockSeconds = 30;
-
     private static readonly string[] s_notes =
     [
         "Only one membership change can run at a time. Run the command on the machine of a replica that remains a "
@@ -51,8 +48,8 @@ internal static class MemberSubcommands
         };
         var lockTtl = Inputs.Optional<double>(
             "--lock-ttl", "S",
-            "with --accept-loss: the longest TTL of any lock or lease; keys that may lose writes stay unavailable "
-            + $"for this long (default: {DefaultLockSeconds})",
+            "required with --accept-loss: the longest TTL of any lock or lease; keys that may lose writes stay "
+            + "unavailable for this long",
             $"a number of seconds, 0 to {RemoveLostZone.MaxSeconds}, or a duration such as 2m",
             static (string text, out double seconds) =>
                 Durations.TryParse(text, 0, RemoveLostZone.MaxSeconds, out seconds));
@@ -71,7 +68,10 @@ internal static class MemberSubcommands
             var lost = new LostZoneRemoval(context, found.Cluster, (ushort)left, found.Answers, [.. voters]);
             if (parsed.GetValue(acceptLoss))
             {
-                return await WithWarningAsync(context, found, members, RemoveLostAsync, cancellation);
+                // Only the lost zone may know a lock, so no default and no survivor can tell how long it lasts.
+                var seconds = parsed.GetValue(lockTtl)
+                    ?? throw new UsageException($"--accept-loss needs --lock-ttl. {LostZoneRemoval.LockTtlAdvice}");
+                return await WithWarningAsync(context, found, members, () => RemoveLostAsync(seconds), cancellation);
             }
 
             if (parsed.GetValue(lockTtl) is not null || members.Length == 0)
@@ -89,8 +89,8 @@ internal static class MemberSubcommands
 
             return status;
 
-            Task<int> RemoveLostAsync() => lost.RunAsync(
-                (int)Math.Ceiling(parsed.GetValue(lockTtl) ?? DefaultLockSeconds), found.Epoch,
+            Task<int> RemoveLostAsync(double lockSeconds) => lost.RunAsync(
+                (int)Math.Ceiling(lockSeconds), found.Epoch,
                 epoch => Print(context, epoch, found.IsJson), cancellation);
         });
     }
