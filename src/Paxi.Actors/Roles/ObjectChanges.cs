@@ -24,7 +24,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     private readonly long _creationFloor = context.Epoch.Generation.RevisionFloor;
 
     /// <summary>For a key without a revision, the value is kept too, because nothing else reveals a change.</summary>
-    private readonly Dictionary<ObjectKey, (KeyMetadata Facts, byte[]? Uncounted)> _before = [];
+    private readonly Dictionary<ObjectKey, (KeyMetadata Facts, byte[]? Uncounted, long Changes)> _before = [];
 
     /// <summary>The object of the last call of <see cref="Before"/>.</summary>
     private ObjectKey _changing;
@@ -67,8 +67,8 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         if (IsWatched)
         {
             var metadata = _store!.RevisionOf(key);
-            _before[key] =
-                (metadata, metadata is { Mod: 0, Version: > 0 } ? _store.VersionsOf(key).Newest.ToArray() : null);
+            var uncounted = metadata is { Mod: 0, Version: > 0 } ? _store.VersionsOf(key).Newest.ToArray() : null;
+            _before[key] = (metadata, uncounted, _store.ExecutedChanges);
             _changing = key;
             _store.DroppingVersions = ReportSoFar;
         }
@@ -87,7 +87,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
             return;
         }
 
-        var (before, uncounted) = known;
+        var (before, uncounted, changes) = known;
         var after = _store!.RevisionOf(key);
         if (after == default && before is { Mod: > 0, Version: > 0 })
         {
@@ -109,14 +109,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         var missed = after.Mod - Math.Max(before.Mod, first);
         if (missed > 1 && !versions.IsAbsent)
         {
-            // An installed state may have a floor that this replica does not know, and then too many revisions seem
-            // to be missed. So a key that had a value is reported as deleted only if its numbers prove that.
-            AddEarlier(key, after, versions, before switch
-            {
-                { Mod: 0, Version: > 0 } when after.Create != first => 1,
-                { Version: > 0 } when after.Create == before.Create => Math.Min(missed, after.Version - before.Version),
-                _ => missed,
-            });
+            AddMissed(key, before, after, first, wereExecuted: missed <= _store.ExecutedChanges - changes);
         }
 
         if (missed > 0
@@ -138,18 +131,49 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         long Reached(long floor) => floor <= metadata.Mod ? Math.Max(floor, 1) : 1;
     }
 
-    /// <summary>Reports the retained earlier values of a key, because a slot may write it several times.</summary>
-    private void AddEarlier(ObjectKey key, KeyMetadata newest, Versions versions, long missed)
+    /// <summary>
+    /// Reports the changes between two states of a key, as far as their numbers prove them. Revisions that are missing
+    /// prove nothing, because the key may have jumped to a floor that this replica does not know.
+    /// </summary>
+    /// <param name="wereExecuted">Whether this replica has executed a change for each missing revision.</param>
+    private void AddMissed(ObjectKey key, KeyMetadata before, KeyMetadata after, long first, bool wereExecuted)
     {
-        if (missed > newest.Version)
+        var missed = after.Mod - Math.Max(before.Mod, first);
+        if (before.Version > 0 && after.Create == (before.Mod == 0 ? first : before.Create))
         {
-            Add(key, new KeyMetadata(0, newest.Create - 1, 0, 0), default);
+            AddEarlier(key, after, missed <= after.Version - before.Version ? missed : 0);
+            return;
         }
 
+        // Without a revision, nothing shows whether the key is still the same.
+        if (before is { Mod: 0, Version: > 0 })
+        {
+            return;
+        }
+
+        if (missed > after.Version && (before.Version > 0 || wereExecuted))
+        {
+            Add(key, new KeyMetadata(0, after.Create - 1, 0, 0), default);
+        }
+        else if (missed > after.Version && before == default)
+        {
+            // A watcher notices missing revisions only in a key that it knows.
+            ReportGap();
+        }
+
+        var writes = Math.Min(missed, after.Version);
+        var hasJumped = missed > after.Version && after.Mod - after.Create >= after.Version;
+        AddEarlier(key, after, hasJumped ? 0 : writes);
+    }
+
+    /// <summary>Reports the retained earlier values of a key, because a slot may write it several times.</summary>
+    /// <param name="writes">The number of writes at consecutive revisions, including the newest.</param>
+    private void AddEarlier(ObjectKey key, KeyMetadata newest, long writes)
+    {
         var writer = new WireWriter();
-        versions.Write(writer.Buffer);
+        _store!.VersionsOf(key).Write(writer.Buffer);
         var reader = new WireReader(writer.WrittenMemory);
-        var values = new ReadOnlyMemory<byte>[Math.Min(Math.Min(missed, newest.Version), (long)reader.VarUInt())];
+        var values = new ReadOnlyMemory<byte>[Math.Min(writes, (long)reader.VarUInt())];
         for (var age = 0; age < values.Length; age++)
         {
             values[age] = reader.Bytes();

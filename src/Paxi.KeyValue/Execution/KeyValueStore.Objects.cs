@@ -147,6 +147,9 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <inheritdoc cref="KeyRevisions.LastFloor"/>
     internal long LastRevisionFloor => _keyRevisions.LastFloor;
 
+    /// <inheritdoc cref="KeyRevisions.Changes"/>
+    internal long ExecutedChanges => _keyRevisions.Changes;
+
     /// <inheritdoc cref="KeyRevisions.RecordOf"/>
     internal KeyRecord RecordOf(ObjectKey key) => _keyRevisions.RecordOf(key.Span);
 

@@ -58,6 +58,9 @@ internal sealed class KeyRevisions
     /// <summary>The <see cref="Floor"/> of the last command that changed a record.</summary>
     public long LastFloor { get; private set; }
 
+    /// <summary>How often commands have changed a record. Installed states do not count.</summary>
+    public long Changes { get; private set; }
+
     public bool IsEmpty => _records.Count == 0;
 
     /// <summary>The approximate memory of all records.</summary>
@@ -166,6 +169,7 @@ internal sealed class KeyRevisions
         }
 
         LastFloor = isDone && _undo.Count > 0 ? Floor : LastFloor;
+        Changes += isDone ? _undo.Count : 0;
         _undo.Clear();
         StartsCounting = false;
     }

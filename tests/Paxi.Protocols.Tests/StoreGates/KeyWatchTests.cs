@@ -150,6 +150,33 @@ public sealed class KeyWatchTests
     }
 
     [Theory]
+    [InlineData("new")]
+    [InlineData("deleted")]
+    public void A_copied_key_with_an_unknown_floor_is_not_reported_as_deleted(string key)
+    {
+        using var store = new StoreCluster("wankeeper", s_twoZones, static cluster =>
+        {
+            cluster.OwnSettings[new(1, 2)] =
+                ConfigurationFactory.ParseString("store.revision-floor = 1000").WithFallback(cluster.Settings);
+            cluster.Start();
+        });
+        var (low, high) = (store.Cluster.AddClient([new(1, 1)]), store.Cluster.AddClient([new(1, 2)]));
+        for (var round = 0; round < 3; round++)
+        {
+            low.Execute(new Put("deleted", "0"));
+            low.Execute(new DeleteRange(KeyRange.Of("deleted")));
+            low.Execute(new DeleteRange(KeyRange.Of("new")));
+        }
+
+        store.Advance(1);
+        var watcher = new KeyListener(store, KeyRange.All);
+        high.Execute(new Put(key, "1"));
+        store.Advance(3);
+
+        Assert.StartsWith($"{key} 1001 1", Assert.Single(watcher.Heard, static line => line != "gap"));
+    }
+
+    [Theory]
     [InlineData("wpaxos")]
     [InlineData("wankeeper")]
     public void A_watcher_leaves_a_replica_that_is_cut_off_and_catches_up_in_its_zone(string algorithm)
