@@ -19,7 +19,6 @@ builder.Services.AddAkka("shop", akka => akka
     {
         Self = new ReplicaId(zone, 1),
         Protocol = ProtocolList.Find("wpaxos"),
-        Settings = "grid.fz = 1",
         UsePaxiTransport = true,
     }));
 

@@ -116,7 +116,7 @@ public sealed class JournalReplayTests
     [Fact]
     public void A_checkpoint_saves_what_another_zone_decided_alone()
     {
-        using var cluster = new PlainCluster("wpaxos", 3, 3);
+        using var cluster = new PlainCluster("wpaxos", 3, 3, settings: "grid.fz = 0");
         var survivor = ReplicaId.Parse("2.1");
         cluster.Do(cluster.Replicas[0], Set("k", "of zone 1"));
 

@@ -14,7 +14,7 @@ internal static class JoinWarnings
     public static IEnumerable<string> For(
         IProtocol protocol, PaxiSettings settings, Epoch epoch, IReadOnlyList<ReplicaId> newcomers)
     {
-        var needsEveryZone = protocol.Promises.PlacementRules && settings.Section.GetInt("grid.fz") == 0;
+        var needsEveryZone = protocol.Promises.PlacementRules && PlacementSettings.ZoneFaults(settings.Section) == 0;
         if (needsEveryZone && newcomers is [var only] && !epoch.Voters.Any(voter => voter.Zone == only.Zone))
         {
             var zone = only.Zone;
@@ -24,7 +24,9 @@ internal static class JoinWarnings
         }
 
         var voters = epoch.Voters.Union(newcomers).Order().ToImmutableArray();
-        var tolerance = FaultTolerance.AtBest(protocol, settings.Section, voters, epoch.Placement);
+        var placement = epoch.Placement
+            ?? ReplicaStart.ConfiguredEpoch(protocol, voters, settings.Section).Placement?.WithRules([]);
+        var tolerance = FaultTolerance.AtBest(protocol, settings.Section, voters, placement);
         if (IrreplaceableZones.Find(protocol, voters, tolerance) is { } zones)
         {
             yield return $"After this join, {zones.Warning}";

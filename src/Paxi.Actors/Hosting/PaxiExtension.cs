@@ -257,6 +257,7 @@ public sealed partial class PaxiExtension : IExtension
 
     private ReplicaHandle Start(PaxiOptions options, PaxiSettings settings)
     {
+        settings = StoredGrid.ApplyTo(settings, options.Self);
         var address = settings.Find(options.Self);
         TransportCheck.Check(_system, settings, isReplica: true);
         if (options.UsePaxiTransport)

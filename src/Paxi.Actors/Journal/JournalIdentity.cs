@@ -18,6 +18,12 @@ public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string
 
     private const string Header = "paxi-journal";
 
+    /// <summary>The value of <c>grid.fz</c>; null if the settings have none.</summary>
+    internal int? ZoneFaults =>
+        int.TryParse(Pairs(Settings).GetValueOrDefault("grid.fz"), CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
+
     /// <summary>Formats the identity for messages, such as <c>1.2 (paxos)</c>.</summary>
     public override string ToString() => $"{Replica} ({Algorithm})";
 

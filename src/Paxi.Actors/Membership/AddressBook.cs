@@ -85,7 +85,7 @@ internal sealed class AddressBook
         Epoch = epoch,
         InitialVoters = null,
         Deployment = epoch.Identity?.Id ?? 0,
-        Settings = _current.Settings.SetItems(AgreedSettings.ReplacedIn(epoch)),
+        Settings = SharedIn(epoch),
     });
 
     public void Move(ReplicaId id, Address address)
@@ -121,6 +121,13 @@ internal sealed class AddressBook
         }
 
         Publish(_current);
+    }
+
+    /// <summary>Leaves out <c>grid.fz = auto</c> like any default, because some clients accept only a number.</summary>
+    private ImmutableSortedDictionary<string, string> SharedIn(Epoch epoch)
+    {
+        var settings = _current.Settings.SetItems(AgreedSettings.ReplacedIn(epoch));
+        return settings.GetValueOrDefault("grid.fz") == PlacementRule.Auto ? settings.Remove("grid.fz") : settings;
     }
 
     private void Store(ReplicaAddress replica) =>

@@ -51,9 +51,15 @@ internal static class ConfiguredPlacement
             return null;
         }
 
-        var configured = PlacementSettings.Read(settings);
-        var used = epoch.Placement ?? new Placement(configured.ZoneFaults, configured.NodeFaults, []);
-        var difference = DescribeDifference(configured, used);
+        var used = epoch.Placement ?? PlacementSettings.Grid(settings);
+        var hasSeveralZones = epoch.Voters.DistinctBy(static voter => voter.Zone).Count() > 1;
+        if (used.ZoneFaults == 0 && hasSeveralZones && PlacementSettings.ZoneFaults(settings) is null)
+        {
+            return "The cluster uses fz = 0, so the loss of one zone can lose acknowledged writes. To prevent that, "
+                + "put grid.fz = 1 in a file, and run `paxi placement apply FILE`. To accept it, set grid.fz = 0.";
+        }
+
+        var difference = DescribeDifference(PlacementSettings.Read(settings), used);
         return difference is null ? null
             : $"The configuration has {difference}. The cluster's placement takes precedence. "
                 + "Update the file from `paxi placement`, or run `paxi placement apply FILE`.";
@@ -61,9 +67,9 @@ internal static class ConfiguredPlacement
 
     private static string? DescribeDifference(Placement configured, Placement used)
     {
-        if (configured.ZoneFaults != used.ZoneFaults)
+        if (!Allows(configured.Default, used.Default))
         {
-            return $"grid.fz = {configured.ZoneFaults}, but the cluster uses {used.ZoneFaults}";
+            return $"grid.fz = {configured.ZoneFaults}, but the cluster uses {used.Default.ZoneFaultsText}";
         }
 
         if (configured.NodeFaults != used.NodeFaults)
@@ -71,6 +77,13 @@ internal static class ConfiguredPlacement
             return $"grid.fn = {configured.NodeFaults ?? -1}, but the cluster uses {used.NodeFaults ?? -1}";
         }
 
-        return !configured.Rules.IsEmpty && configured != used ? "other placement rules than the cluster" : null;
+        var hasSameRules = configured.Rules.Length == used.Rules.Length
+            && configured.Rules.Zip(used.Rules, Allows).All(static isAllowed => isAllowed);
+        return configured.Rules.IsEmpty || hasSameRules ? null : "other placement rules than the cluster";
     }
+
+    /// <summary>Settings that give a rule no number for fz contradict no number.</summary>
+    private static bool Allows(PlacementRule configured, PlacementRule used) =>
+        configured.Prefix == used.Prefix && configured.Zones.SequenceEqual(used.Zones)
+        && (configured.IsAutomatic || configured.ZoneFaults == used.ZoneFaults);
 }

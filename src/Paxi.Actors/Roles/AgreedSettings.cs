@@ -6,6 +6,7 @@ using System.Text;
 using Akka.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Replicas;
 
@@ -63,7 +64,8 @@ public sealed class AgreedSettings
         [
             Number("quorum.q1"),
             Number("quorum.q2"),
-            Number("grid.fz"),
+            new("grid.fz",
+                PlacementSettings.ZoneFaultsWithoutPlacement(settings).ToString(CultureInfo.InvariantCulture)),
             Number("grid.fn"),
             Switch("grid.rows"),
             Number("sessions.max"),
@@ -95,7 +97,7 @@ public sealed class AgreedSettings
     internal static KeyValuePair<string, string>[] ReplacedIn(Epoch epoch) =>
         epoch is { HasPlacement: true, Placement: { } placement }
             ? [
-                new("grid.fz", placement.ZoneFaults.ToString(CultureInfo.InvariantCulture)),
+                new("grid.fz", placement.Default.ZoneFaultsText),
                 new("grid.fn", (placement.NodeFaults ?? -1).ToString(CultureInfo.InvariantCulture)),
             ]
             : [];
@@ -121,6 +123,9 @@ public sealed class AgreedSettings
                 : $"{MajorityOf(epoch.Voters)}"),
             { Key: "quorum.q1" or "quorum.q2" } when epoch.IsJoint =>
                 new(setting.Key, $"{setting.Value},{setting.Value}"),
+
+            // An empty replica cannot know whether its cluster has a placement. An epoch's own text tells them apart.
+            { Key: "grid.fz", Value: PlacementRule.Auto } => new(setting.Key, "0"),
             _ => setting,
         };
 

@@ -1,3 +1,4 @@
+using Akka.Configuration;
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
@@ -5,6 +6,7 @@ using Paxi.Bench.Measurement;
 using Paxi.Bench.Model;
 using Paxi.Bench.Reports;
 using Paxi.Bench.Runs;
+using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Cli;
 
@@ -60,9 +62,13 @@ internal static class SweepCommand
     private static LatencyCurve[] Models(LocalSpec basis) => basis.Algorithm switch
     {
         "paxos" => [LatencyCurve.MultiPaxos(basis.Zones * basis.Nodes)],
-        "wpaxos" => [LatencyCurve.WPaxos(basis.Zones, basis.Nodes)],
+        "wpaxos" when WritesInOneZone(basis) => [LatencyCurve.WPaxos(basis.Zones, basis.Nodes)],
         _ => [],
     };
+
+    private static bool WritesInOneZone(LocalSpec basis) => basis.Zones == 1
+        || ConfigurationFactory.ParseString(SettingsText.WithoutPrefix(basis.Access.Settings ?? ""))
+            .GetString("grid.fz") == "0";
 
     /// <summary>Formats one CSV row for each point measured so far.</summary>
     internal static string Csv(string axis, IReadOnlyList<Round> rounds)

@@ -89,7 +89,7 @@ public static class LocalAreaModel
             Matrix = s_zones,
             Workload = WanWorkload.Local(s_zones.Regions.Count, 1, Keys(KeysEach)),
             Preload = [.. OwnKeys(s_zones.Regions.Count, KeysEach).Select(static keys => keys with { Node = 1 })],
-            Configuration = $"{Unbatched}\nthrifty = on\nsteal.policy = \"null\"",
+            Configuration = $"{Unbatched}\ngrid.fz = 0\nthrifty = on\nsteal.policy = \"null\"",
         };
     }
 

@@ -10,13 +10,11 @@ namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Which commands of the store a replica can execute. Each level includes the lower ones, and a command enters the log
-/// only after the voters have agreed on its level. A new command needs a level that no release supports yet: add it
-/// here, raise <see cref="Supported"/>, and put it into the command's entry in the <see cref="StoreCommandTable"/>.
-/// CONTRIBUTING.md lists the other steps.
+/// only after the voters have agreed on its level. The command's entry in the <see cref="StoreCommandTable"/> names it.
 /// </summary>
 /// <remarks>
-/// The next level is 7, because the manual and <c>paxi upgrade</c> use 6 for an <c>Epoch.Level</c>. It is also the last
-/// one that fits into the three bits of <c>BootstrapFeatures</c>.
+/// This list is complete, because <c>BootstrapFeatures</c> stores a level in three bits. Levels from 6 on are values of
+/// <c>Epoch.Level</c>. CONTRIBUTING.md says how to add one.
 /// </remarks>
 internal enum FeatureLevel : byte
 {

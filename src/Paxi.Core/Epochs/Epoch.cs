@@ -18,7 +18,10 @@ public sealed record Epoch
     public const int NewestLevel = 5;
 
     /// <summary>The highest <see cref="Level"/> that this release supports.</summary>
-    internal const int HighestLevel = 6;
+    internal const int HighestLevel = 7;
+
+    /// <summary>The <see cref="Level"/> from which a placement may have <c>fz = auto</c>.</summary>
+    internal const int AutomaticLevel = 7;
 
     private const int MinVoterBytes = 4;
 
@@ -82,8 +85,8 @@ public sealed record Epoch
     public KeyGeneration Generation { get; init; } = KeyGeneration.First;
 
     /// <summary>
-    /// The formats that the protocol may use because every voter supports them: 6 for those after release 0.8.0, 5 for
-    /// those of 0.5.0, and 0 for only earlier ones. It never falls, and is 0 in a protocol without placement rules.
+    /// The formats that the protocol may use because every voter supports them. It is 0 or at least 5, and never falls.
+    /// It is 0 in a protocol without placement rules. Each new format takes the next value, which is stored in a byte.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public int Level { get; init; }

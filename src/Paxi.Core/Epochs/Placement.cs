@@ -17,8 +17,13 @@ public sealed record Placement
 
     /// <exception cref="ArgumentException">The rules are invalid. The message is one line for the user.</exception>
     public Placement(int zoneFaults, int? nodeFaults, IEnumerable<PlacementRule> rules)
+        : this(new PlacementRule("", [], zoneFaults), nodeFaults, rules)
     {
-        (Default, NodeFaults) = (new PlacementRule("", [], zoneFaults), nodeFaults);
+    }
+
+    private Placement(PlacementRule @default, int? nodeFaults, IEnumerable<PlacementRule> rules)
+    {
+        (Default, NodeFaults) = (@default, nodeFaults);
         Rules = [.. rules.OrderBy(static rule => rule.Prefix, StringComparer.Ordinal)];
         if (FindProblem() is { } problem)
         {
@@ -38,6 +43,9 @@ public sealed record Placement
     /// <summary>The rules with a prefix, sorted by it.</summary>
     public ImmutableArray<PlacementRule> Rules { get; }
 
+    /// <summary>Whether a rule has <c>fz = auto</c>, which needs <see cref="Epoch.AutomaticLevel"/>.</summary>
+    internal bool HasAutomaticRule => Default.IsAutomatic || Rules.Any(static rule => rule.IsAutomatic);
+
     /// <summary>The rule with the longest prefix of the key.</summary>
     public PlacementRule RuleOf(string key) =>
         Rules.LastOrDefault(rule => key.StartsWith(rule.Prefix, StringComparison.Ordinal)) ?? Default;
@@ -52,9 +60,10 @@ public sealed record Placement
         ArgumentNullException.ThrowIfNull(rule);
         ReplicaId[] members = [.. voters.Where(voter => rule.Includes(voter.Zone))];
         var zones = members.DistinctBy(static member => member.Zone).Count();
-        return zones > rule.ZoneFaults
-            ? QuorumSystem.FlexibleGrid(members, rule.ZoneFaults, NodeFaults)
-            : throw new QuorumException($"{rule} needs voters in at least {rule.ZoneFaults + 1L} of its zones, "
+        var zoneFaults = rule.ZoneFaultsAmong(members);
+        return zones > zoneFaults
+            ? QuorumSystem.FlexibleGrid(members, zoneFaults, NodeFaults)
+            : throw new QuorumException($"{rule} needs voters in at least {zoneFaults + 1L} of its zones, "
                 + $"and would have them in {zones}; change the rule first, or add a zone");
     }
 
@@ -69,9 +78,24 @@ public sealed record Placement
         var writer = new WireWriter();
         Write(writer);
         var hash = Convert.ToHexStringLower(SHA256.HashData(writer.WrittenSpan), 0, 4);
-        return string.Create(CultureInfo.InvariantCulture,
-            $"placement {hash} (fz = {ZoneFaults}, {Rules.Length} {(Rules.Length == 1 ? "rule" : "rules")})");
+        var rules = Rules.Length == 1 ? "rule" : "rules";
+        return string.Create(
+            CultureInfo.InvariantCulture, $"placement {hash} (fz = {Default.ZoneFaultsText}, {Rules.Length} {rules})");
     }
+
+    /// <param name="zoneFaults">The fz of the default rule; null for <c>auto</c>.</param>
+    /// <inheritdoc cref="Placement(int, int?, IEnumerable{PlacementRule})" path="/exception"/>
+    internal static Placement Of(int? zoneFaults, int? nodeFaults, IEnumerable<PlacementRule> rules) =>
+        new(PlacementRule.Of("", [], zoneFaults), nodeFaults, rules);
+
+    /// <summary>Keeps the default rule, and replaces the others.</summary>
+    internal Placement WithRules(IEnumerable<PlacementRule> rules) => new(Default, NodeFaults, rules);
+
+    /// <summary>The placement that has the same quorums with these voters, and that this level can store.</summary>
+    internal Placement AtLevel(int level, ImmutableArray<ReplicaId> voters) => level >= Epoch.AutomaticLevel
+        ? this
+        : new(Default.ZoneFaultsAmong(voters), NodeFaults,
+            Rules.Select(rule => new PlacementRule(rule.Prefix, rule.Zones, rule.ZoneFaultsAmong(voters))));
 
     /// <summary>Checks a placement that is about to be introduced. Every zone that it names must exist.</summary>
     /// <exception cref="QuorumException">These voters cannot satisfy a rule.</exception>
@@ -92,7 +116,7 @@ public sealed record Placement
 
     internal void Write(WireWriter writer)
     {
-        writer.VarInt(ZoneFaults);
+        Default.WriteZoneFaults(writer);
         writer.VarInt((NodeFaults + 1L) ?? 0);
         writer.VarInt(Rules.Length);
         foreach (var rule in Rules)
@@ -106,14 +130,15 @@ public sealed record Placement
     {
         try
         {
-            var (zoneFaults, nodeFaults) = checked(((int)reader.VarInt(), (int)(reader.VarInt() - 1)));
+            var zoneFaults = PlacementRule.ReadZoneFaults(ref reader);
+            var nodeFaults = checked((int)(reader.VarInt() - 1));
             var rules = new PlacementRule[reader.Count(3)];
             for (var index = 0; index < rules.Length; index++)
             {
                 rules[index] = PlacementRule.Read(ref reader);
             }
 
-            return new Placement(zoneFaults, nodeFaults < 0 ? null : nodeFaults, rules);
+            return Of(zoneFaults, nodeFaults < 0 ? null : nodeFaults, rules);
         }
         catch (Exception fault) when (fault is ArgumentException or OverflowException)
         {

@@ -77,7 +77,7 @@ internal static class AdminCalls
         Held(Invariant(
             $"{PlacementEndpoint.Parameter}={read.Epoch}&{PlacementEndpoint.DigestParameter}={read.Digest()}")),
         PlacementStatus.Parse, remote => remote.ChangePlacementAsync(read, wanted),
-        JsonSerializer.Serialize(PlacementDocument.Of(wanted), PlacementDocument.Json));
+        JsonSerializer.Serialize(PlacementDocument.Of(wanted, read.Current.Read().Voters), PlacementDocument.Json));
 
     /// <param name="bytes">0 for each replica's default.</param>
     public static AdminCall<Accepted> ChangeQuota(long version, long bytes) => new(

@@ -136,7 +136,7 @@ internal sealed class OriginalFlags
         }
 
         // The original's scripts spell out these defaults, which are the same here.
-        if ((name, value) is ("fz", "0") or ("adaptive", "true") or ("ephemeral_leader", "false"))
+        if ((name, value) is ("adaptive", "true") or ("ephemeral_leader", "false"))
         {
             return true;
         }
@@ -179,7 +179,7 @@ internal sealed class OriginalFlags
     {
         return flag switch
         {
-            "fz" => Setting("\"grid\": { \"fz\": N }") + ", unless N is 0",
+            "fz" => Setting("\"grid\": { \"fz\": N }"),
             "adaptive" => Setting("\"steal\": { \"adaptive\": false }") + " to turn it off",
             "ephemeral_leader" => Setting("\"ephemeral-leader\": true"),
             "read" or "pqr" => Setting("\"read\": \"MODE\"") + ", where MODE is leader, quorum or any",

@@ -31,7 +31,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             : $"journal in {(IsSingle ? ReplicaHost.DirectoryOf(_settings, replicas[0].Id) : _settings.DataDirectory)}";
         var quorums = deployment.Protocol.Promises switch
         {
-            { PlacementRules: true } when HasPlacement(journalStore) => "quorums by key prefix; see paxi placement",
+            { PlacementRules: true } when DescribePlacement(journalStore) is { } described => described,
             { Siblings: true } => "sloppy quorums; not linearizable",
             { MovesObjects: true } => $"a majority within a zone; above the zones {deployment.Quorums.Name}",
             _ when _settings.Algorithm is "epaxos" or "hpaxos" =>
@@ -196,7 +196,18 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
     private static string Text(ReplicaAddress replica) => replica.Rest!.GetLeftPart(UriPartial.Authority);
 
-    private bool HasPlacement(IJournalStore store) =>
-        (Epoch.StoredIn(store) ?? ReplicaStart.ConfiguredEpoch(deployment.Protocol, _settings.Ids, _settings.Section))
-        .HasPlacement;
+    /// <summary>Null if the quorums are those of the settings.</summary>
+    private string? DescribePlacement(IJournalStore store)
+    {
+        var epoch = Epoch.StoredIn(store)
+            ?? ReplicaStart.ConfiguredEpoch(deployment.Protocol, deployment.Quorums.Members, _settings.Section);
+        if (epoch is not { HasPlacement: true, Placement: { } placement })
+        {
+            return null;
+        }
+
+        return placement is { Default.IsAutomatic: true, Rules: [] }
+            ? placement.QuorumsOf(placement.Default, epoch.Voters).Name
+            : "quorums by key prefix; see paxi placement";
+    }
 }

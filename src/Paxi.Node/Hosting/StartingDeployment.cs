@@ -14,6 +14,7 @@ internal static class StartingDeployment
     /// <inheritdoc cref="Deployment.Of(PaxiSettings)" path="/exception"/>
     public static Deployment Of(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas, bool joins)
     {
+        settings = replicas.Select(static replica => replica.Id).Aggregate(settings, StoredGrid.ApplyTo);
         try
         {
             var deployment = Deployment.Of(settings);

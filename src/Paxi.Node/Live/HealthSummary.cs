@@ -61,7 +61,7 @@ internal sealed class HealthSummary(ReplicaAccess access, Config settings)
                 Id = replica.Id.ToString(),
                 Algorithm = access.Algorithm,
                 Members = [],
-                Placement = access.Epoch()?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
+                Placement = PlacementDocument.Of(access.Epoch()),
             };
         }
         catch (JsonException)

@@ -33,10 +33,8 @@ internal sealed record FloorsStatus(
     public static FloorsStatus Of(ReplicaId self, PlacementAnswer answer, Config settings)
     {
         var epoch = answer.Epoch;
-        var placement = (epoch.IsJoint ? epoch.PlacementBefore : epoch.Placement) is { } stored
-            ? PlacementDocument.Of(stored)
-            : settings.GetBoolean("grid.rows") ? null
-            : PlacementDocument.Of(PlacementSettings.Read(settings)) with { Rules = [] };
+        var placement = PlacementDocument.InForce(epoch)
+            ?? (settings.GetBoolean("grid.rows") ? null : PlacementDocument.Of(PlacementSettings.Grid(settings), []));
         return new FloorsStatus(
             epoch.Number, epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor,
             settings.GetLong(StoreBodies.RevisionFloorSetting),

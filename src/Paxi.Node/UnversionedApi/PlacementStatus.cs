@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
@@ -10,7 +11,12 @@ using Paxi.Shared;
 namespace Paxi.Node.UnversionedApi;
 
 /// <summary>A <see cref="PlacementRule"/> as JSON.</summary>
-internal sealed record RuleDocument(string Prefix, ushort[] Zones, int Fz);
+internal sealed record RuleDocument(string Prefix, ushort[] Zones, int Fz)
+{
+    /// <inheritdoc cref="PlacementDocument.Auto"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Auto { get; init; }
+}
 
 /// <summary>A <see cref="Placement"/> as JSON. The values have the same meaning as in the configuration.</summary>
 internal sealed record PlacementDocument(int Fz, int Fn, RuleDocument?[] Rules)
@@ -22,14 +28,37 @@ internal sealed record PlacementDocument(int Fz, int Fn, RuleDocument?[] Rules)
         RespectRequiredConstructorParameters = true,
     };
 
-    public static PlacementDocument Of(Placement placement) => new(
-        placement.ZoneFaults, placement.NodeFaults ?? -1,
-        [.. placement.Rules.Select(static rule => new RuleDocument(rule.Prefix, [.. rule.Zones], rule.ZoneFaults))]);
+    /// <summary>Whether the rule has <c>fz = auto</c>. The number is then its value with the current voters.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Auto { get; init; }
+
+    public static PlacementDocument Of(Placement placement, IReadOnlyCollection<ReplicaId> voters)
+    {
+        var rules = placement.Rules.Select(rule =>
+            new RuleDocument(rule.Prefix, [.. rule.Zones], rule.ZoneFaultsAmong(voters)) { Auto = rule.IsAutomatic });
+        return new(placement.Default.ZoneFaultsAmong(voters), placement.NodeFaults ?? -1, [.. rules])
+        {
+            Auto = placement.Default.IsAutomatic,
+        };
+    }
+
+    /// <summary>The placement of an epoch, or the new one of a joint epoch; null if it has none.</summary>
+    public static PlacementDocument? Of(Epoch? epoch) =>
+        epoch?.Placement is { } placement ? Of(placement, epoch.Voters) : null;
+
+    /// <summary>Like <see cref="Of(Epoch)"/>, but the old placement of a joint epoch.</summary>
+    public static PlacementDocument? InForce(Epoch epoch) => epoch switch
+    {
+        { IsJoint: false } => Of(epoch),
+        { PlacementBefore: { } old } => Of(old, epoch.Before),
+        _ => null,
+    };
 
     /// <exception cref="ArgumentException">The rules are invalid.</exception>
-    public Placement ToPlacement() => new(Fz, Fn == -1 ? null : Fn, Rules.Select(static rule => rule is null
-        ? throw new ArgumentException("a rule is null")
-        : new PlacementRule(rule.Prefix, rule.Zones, rule.Fz)));
+    public Placement ToPlacement() =>
+        Placement.Of(Auto ? null : Fz, Fn == -1 ? null : Fn, Rules.Select(static rule => rule is null
+            ? throw new ArgumentException("a rule is null")
+            : PlacementRule.Of(rule.Prefix, rule.Zones, rule.Auto ? null : rule.Fz)));
 }
 
 /// <summary>The answer of <see cref="PlacementEndpoint.ReadPath"/>.</summary>
@@ -62,8 +91,7 @@ internal sealed record PlacementStatus(
 
     public static PlacementStatus Of(Epoch epoch, Config settings)
     {
-        var configured = PlacementSettings.Read(settings);
-        var grid = new Placement(configured.ZoneFaults, configured.NodeFaults, []);
+        var grid = PlacementSettings.Grid(settings);
         var newest = PlacedVoters.Of(epoch.Voters, epoch.Placement ?? grid);
         return new PlacementStatus(
             epoch.Number, epoch.Identity?.ToString(),
@@ -104,8 +132,8 @@ internal sealed record PlacementStatus(
 /// <summary>Voters and their placement as JSON. A joint epoch has an old and a new set.</summary>
 internal sealed record PlacedVoters(string[] Voters, PlacementDocument Placement)
 {
-    public static PlacedVoters Of(IEnumerable<ReplicaId> voters, Placement placement) =>
-        new([.. voters.Select(static voter => voter.ToString())], PlacementDocument.Of(placement));
+    public static PlacedVoters Of(IReadOnlyCollection<ReplicaId> voters, Placement placement) =>
+        new([.. voters.Select(static voter => voter.ToString())], PlacementDocument.Of(placement, voters));
 
     public (ReplicaId[] Voters, Placement Placement) Read() =>
         ([.. Voters.Select(static voter => ReplicaId.Parse(voter))], Placement.ToPlacement());

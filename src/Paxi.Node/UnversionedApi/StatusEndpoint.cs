@@ -119,7 +119,7 @@ internal sealed record NodeStatus(
         {
             Release = report.Release,
             Leaderless = ClusterOrder.IsLeaderless(report.Algorithm),
-            Placement = report.Epoch?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
+            Placement = PlacementDocument.Of(report.Epoch),
         };
     }
 

@@ -11,21 +11,34 @@ internal static class PlacementSettings
 {
     private const string Example = "{ prefix = \"sessions/ca/\", zones = [1], fz = 0 }";
 
-    /// <summary>
-    /// The placement of a new cluster. It is null unless the settings need one, because replicas of release 0.3.0 and
-    /// earlier cannot take part in a cluster that has one.
-    /// </summary>
+    /// <summary>The placement of a new cluster; null if the settings need none.</summary>
     /// <inheritdoc cref="Read" path="/exception"/>
-    public static Placement? ForBootstrap(Config paxi) =>
-        paxi.GetValue("placement") is { } list && HoconValues.ItemsOf(list) is not []
-        || (paxi.GetString("read") == "leader" && !paxi.GetBoolean("grid.rows"))
-            ? Read(paxi)
-            : null;
+    public static Placement? ForBootstrap(Config paxi)
+    {
+        var hasRules = paxi.GetValue("placement") is { } list && HoconValues.ItemsOf(list) is not [];
+
+        // Only a placement can say that fz follows the number of zones, and only a placement enables owner leases.
+        var needsDefaultRule = ZoneFaults(paxi) is null || paxi.GetString("read") == "leader";
+        return hasRules || (needsDefaultRule && !paxi.GetBoolean("grid.rows")) ? Read(paxi) : null;
+    }
+
+    /// <summary>The value of <c>grid.fz</c>; null for <c>auto</c>.</summary>
+    public static int? ZoneFaults(Config paxi) =>
+        paxi.GetString("grid.fz") == PlacementRule.Auto ? null : paxi.GetInt("grid.fz");
+
+    /// <summary>
+    /// The fz of an epoch without a placement. A cluster that is created with <c>auto</c> has a placement, so one that
+    /// has neither a placement nor a number was created with 0.
+    /// </summary>
+    public static int ZoneFaultsWithoutPlacement(Config paxi) => ZoneFaults(paxi) ?? 0;
+
+    /// <summary>The quorums of an epoch without a placement. The rules in the settings do not apply to it.</summary>
+    public static Placement Grid(Config paxi) => new(ZoneFaultsWithoutPlacement(paxi), NodeFaults(paxi), []);
 
     /// <exception cref="ArgumentException">A rule is invalid. The message is one line for the user.</exception>
     public static Placement Read(Config paxi)
     {
-        var (zoneFaults, nodeFaults) = (paxi.GetInt("grid.fz"), paxi.GetInt("grid.fn"));
+        var zoneFaults = ZoneFaults(paxi);
         try
         {
             if (paxi.GetBoolean("grid.rows"))
@@ -36,7 +49,7 @@ internal static class PlacementSettings
             var items = paxi.GetValue("placement") is { } list ? HoconValues.ItemsOf(list) : [];
             var rules = items?.Select((item, index) => ReadRule(item, index + 1, zoneFaults))
                 ?? throw new ArgumentException($"it must be a list of rules, such as [{Example}]");
-            return new Placement(zoneFaults, nodeFaults < 0 ? null : nodeFaults, rules);
+            return Placement.Of(zoneFaults, NodeFaults(paxi), rules);
         }
         catch (ArgumentException fault)
         {
@@ -44,7 +57,9 @@ internal static class PlacementSettings
         }
     }
 
-    private static PlacementRule ReadRule(HoconValue item, int number, int defaultZoneFaults)
+    private static int? NodeFaults(Config paxi) => paxi.GetInt("grid.fn") is >= 0 and var faults ? faults : null;
+
+    private static PlacementRule ReadRule(HoconValue item, int number, int? defaultZoneFaults)
     {
         var fields = item.GetObject() ?? throw Invalid("is not an object");
         if (fields.Items.Keys.Except(["prefix", "zones", "fz"]).Order(StringComparer.Ordinal).FirstOrDefault()
@@ -57,7 +72,9 @@ internal static class PlacementSettings
         var zones = fields.GetKey("zones") is not { } list ? []
             : HoconValues.ItemsOf(list) is [_, ..] listed ? listed.Select(zone => Number(zone, "a zone"))
             : throw Invalid("must have a list of at least one zone, or no field 'zones' for all of them");
-        return new PlacementRule(prefix, zones, fields.GetKey("fz") is { } fz ? Number(fz, "fz") : defaultZoneFaults);
+        return PlacementRule.Of(prefix, [.. zones], fields.GetKey("fz") is { } fz ? Faults(fz) : defaultZoneFaults);
+
+        int? Faults(HoconValue value) => value.GetString()?.Trim() == PlacementRule.Auto ? null : Number(value, "fz");
 
         ushort Number(HoconValue value, string name) =>
             ushort.TryParse(value.GetString()?.Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var parsed)

@@ -100,6 +100,12 @@ internal sealed partial class SettingKind
             return new("auto, or a size such as 512m or 20g", text => text == Auto || TryQuota(text, out _));
         }
 
+        if (path == "grid.fz")
+        {
+            var number = Number(0, VoteSet.MaxMembers - 1);
+            return new($"auto, or {number.MayBe}", text => text == Auto || number.Accepts(text));
+        }
+
         if (path == "store.reclaim-history")
         {
             return new("a size from 1 byte to 1024g, such as 4g",
@@ -189,7 +195,6 @@ internal sealed partial class SettingKind
     {
         ["quorum.q1"] = (0, VoteSet.MaxMembers),
         ["quorum.q2"] = (0, VoteSet.MaxMembers),
-        ["grid.fz"] = (0, VoteSet.MaxMembers - 1),
         ["grid.fn"] = (-1, VoteSet.MaxMembers - 1),
         ["groups"] = (0, 64),
         ["etcd-max-txn-ops"] = (1, StoreLimits.ExtendedParts),

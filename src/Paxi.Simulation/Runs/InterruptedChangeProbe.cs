@@ -24,7 +24,7 @@ internal sealed class InterruptedChangeProbe(RunContext run)
             return;
         }
 
-        var moved = new Placement(old.ZoneFaults, old.NodeFaults, old.Rules.Add(new("interrupted/", [driver.Zone], 0)));
+        var moved = old.WithRules(old.Rules.Add(new("interrupted/", [driver.Zone], 0)));
         var isAnswered = false;
         run.World.Adopt();
         run.Cluster.AskToChange(driver, moved, _ => isAnswered = true);

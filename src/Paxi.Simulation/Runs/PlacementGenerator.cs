@@ -37,6 +37,12 @@ internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int
 
         var settings = FaultPlanGenerator.With(plan.Settings, "grid.rows", "off");
 
+        // With a placement, auto has the quorums of 1 until the voters are in one zone.
+        if (!isConfigured && Reference.Section(settings).GetString("grid.fz") == "1")
+        {
+            settings = FaultPlanGenerator.With(settings, "grid.fz", PlacementRule.Auto);
+        }
+
         // Permanent faults, degradations and disk faults choose victims that the current quorums can tolerate.
         var mayChange = plan is { Lasting: null, Degradation: null }
             && !plan.Events.Any(static fault => fault is LostDiskEvent or DiskCopyEvent);

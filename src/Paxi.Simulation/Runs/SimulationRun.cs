@@ -43,6 +43,9 @@ public sealed class SimulationRun : IDisposable
     /// <summary>One in this many runs starts with empty replicas that must bootstrap the cluster.</summary>
     private const int BootstrapOneIn = 4;
 
+    /// <summary>The highest level at which the journal of <c>wpaxos</c> has no logs.</summary>
+    private const int LevelWithoutLogs = 5;
+
     private readonly RunContext _run;
     private readonly SimulatedCluster _cluster;
     private readonly RollingUpgrade _upgrade;
@@ -139,8 +142,9 @@ public sealed class SimulationRun : IDisposable
             // Only a new cluster starts at the feature level that retirement needs.
             IsNew = random.Fork("past").Next(BootstrapOneIn) == 0 || RunPlanner.Retires(plan),
 
-            // Clusters stay at the previous level until their upgrade is finished.
-            SupportedLevel = options.Level ?? Epoch.HighestLevel - (random.Fork("level").Next(4) == 0 ? 1 : 0),
+            // Clusters stay at an earlier level until their upgrade is finished.
+            SupportedLevel = options.Level
+                ?? (random.Fork("level").Next(4) == 0 ? LevelWithoutLogs : Epoch.HighestLevel),
             Seed = random.Fork("world").NextUInt64(),
             ZoneSizes = sizes,
             SpareZones = plan.HasSpares ? 1 : 0,

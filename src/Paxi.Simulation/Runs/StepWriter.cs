@@ -3,6 +3,7 @@ using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
 using Paxi.Remoting.Configuration;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
@@ -31,7 +32,8 @@ internal sealed class StepWriter(TextWriter output) : Check
         replicas = cluster.Replicas.Length,
         q1 = cluster.Settings.GetInt("quorum.q1"),
         q2 = cluster.Settings.GetInt("quorum.q2"),
-        fz = cluster.Settings.GetInt("grid.fz"),
+        fz = ReplicaStart.ConfiguredEpoch(cluster.Protocol, cluster.Replicas, cluster.Settings).Placement?.Default
+            .ZoneFaultsAmong(cluster.Replicas) ?? PlacementSettings.ZoneFaultsWithoutPlacement(cluster.Settings),
         fn = cluster.Settings.GetInt("grid.fn"),
         rows = cluster.Settings.GetBoolean("grid.rows"),
         placement = PlacementSettings.ForBootstrap(cluster.Settings) is { Rules.IsEmpty: false },

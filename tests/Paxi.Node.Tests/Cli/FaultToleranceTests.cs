@@ -100,7 +100,7 @@ public sealed class FaultToleranceTests : CommandLineSpec
     [Theory]
     [InlineData(Fz1, "1.1 1.2 2.1 3.1 2.2")]
     [InlineData(Fz1, "1.1 2.1 1.2")]
-    [InlineData("algorithm = wpaxos", "1.1 2.1 3.1 1.2")]
+    [InlineData("algorithm = wpaxos, grid.fz = 0", "1.1 2.1 3.1 1.2")]
     [InlineData("", "1.1 2.1 3.1 1.2")]
     [InlineData("", "1.1 1.2 1.3")]
     public async Task Neither_warns_if_a_majority_remains_or_no_zone_may_fail(string paxi, string voters)

@@ -25,7 +25,7 @@ public sealed class OriginalFlagsTests : CommandLineSpec
     [InlineData("server --data -sim -id 1.1", "server --data -sim --id 1.1")]
     [InlineData("put -id 1.2 -- -id -config", "put --id 1.2 -- -id -config")]
     [InlineData("put key -help -id 1.2", "put key -help --id 1.2")]
-    [InlineData("server -fz=0 -adaptive=true -ephemeral_leader=false -id 1.1", "server --id 1.1")]
+    [InlineData("server -adaptive=true -ephemeral_leader=false -id 1.1", "server --id 1.1")]
     [InlineData("put -id 1.1", null)]
     [InlineData("get -help", null)]
     [InlineData("lock job -- run -id 1", null)]
@@ -67,11 +67,11 @@ public sealed class OriginalFlagsTests : CommandLineSpec
 
     [Fact]
     public async Task A_flag_that_changes_the_protocol_is_never_ignored() => Assert.Contains(
-        "\"grid\": { \"fz\": N }", await ErrorOfAsync("server", "-id=1.1", "-fz=1"), StringComparison.Ordinal);
+        "\"grid\": { \"fz\": N }", await ErrorOfAsync("server", "-id=1.1", "-fz=0"), StringComparison.Ordinal);
 
     [Fact]
     public async Task A_flag_with_its_default_value_is_accepted() =>
-        Assert.Equal((await RunAsync("server --help")).Out, (await RunAsync("server -fz=0 -help")).Out);
+        Assert.Equal((await RunAsync("server --help")).Out, (await RunAsync("server -adaptive=true -help")).Out);
 
     [Fact]
     public void A_valid_command_line_never_changes()

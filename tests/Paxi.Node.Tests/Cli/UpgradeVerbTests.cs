@@ -5,7 +5,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary>The levels have a character for each replica, where "-" stands for one that reports none.</summary>
-/// <remarks>"n" and "y" stand for level 6 without and with the write limits of the store.</remarks>
+/// <remarks>"n" and "y" stand for level 7 without and with the write limits of the store.</remarks>
 public sealed class UpgradeVerbTests : CommandLineSpec
 {
     private const string Silent = "no answer";
@@ -18,10 +18,11 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     [InlineData("000", true)]
     [InlineData("00-", false)]
     [InlineData("555", true)]
-    [InlineData("666", false)]
+    [InlineData("666", true)]
+    [InlineData("777", false)]
     [InlineData("---", false)]
     [InlineData("nnn", true)]
-    [InlineData("nn6", false)]
+    [InlineData("nn7", false)]
     [InlineData("yyy", false)]
     public async Task The_status_suggests_it_when_every_voter_is_upgraded(string levels, bool suggests)
     {
@@ -46,10 +47,10 @@ public sealed class UpgradeVerbTests : CommandLineSpec
 
     [Theory]
     [InlineData("upgrade finish", "paxos", "---", 0)]
-    [InlineData("upgrade finish", "wpaxos", "666", 0)]
+    [InlineData("upgrade finish", "wpaxos", "777", 0)]
     [InlineData("upgrade finish", "wpaxos", "---", 1)]
     [InlineData("upgrade", "wpaxos", "000", 1)]
-    [InlineData("upgrade", "wpaxos", "6nn", 1)]
+    [InlineData("upgrade", "wpaxos", "7nn", 1)]
     [InlineData("upgrade", "kpaxos", "nnn", 1)]
     [InlineData("upgrade finish", "wpaxos", "yyy", 0)]
     [InlineData("upgrade", "paxos", "---", 0)]
@@ -136,7 +137,7 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     private static bool IsChange(string request) => request.Contains("upgrade=finish", StringComparison.Ordinal);
 
     private string Roles(char level) => $$"""
-        "epochs": { "epoch": "1", "voters": "{{_voters}}", "level": "{{(char.IsLetter(level) ? '6' : level)}}" }
+        "epochs": { "epoch": "1", "voters": "{{_voters}}", "level": "{{(char.IsLetter(level) ? '7' : level)}}" }
         """
         + (char.IsLetter(level) ? $$""", "gateway": { "write_limits": "{{(level == 'y' ? "yes" : "no")}}" }""" : "");
 

@@ -29,9 +29,24 @@ public sealed class PlacementTests
 
     [Fact]
     [Trait("Category", "processes")]
+    public async Task A_cluster_keeps_its_fz_when_the_files_stop_giving_a_number()
+    {
+        await using var cluster = new TestCluster(3, WPaxos + "grid.fz = 1\n", zoneSize: 1);
+        await cluster.StartAsync(1, 2, 3);
+        await ExpectAsync(cluster, "^0 ok", "put", "k", "kept");
+        await cluster.StopAsync(2);
+        await cluster.StopAsync(3);
+
+        await cluster.StartAsync(With(cluster, "grid.fz = auto"), 3);
+
+        await ExpectAsync(cluster, "^0 ok", "put", "k", "written by two zones");
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
     public async Task After_a_change_replicas_start_with_any_grid_in_their_files()
     {
-        await using var cluster = new TestCluster(3, WPaxos, zoneSize: 1);
+        await using var cluster = new TestCluster(3, WPaxos + "grid.fz = 0\n", zoneSize: 1);
         await cluster.StartAsync(1, 2, 3);
         await ExpectAsync(cluster, "^0 ok", "put", "ca/k", "kept");
         await cluster.StopAsync(3);

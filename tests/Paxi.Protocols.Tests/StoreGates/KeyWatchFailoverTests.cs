@@ -110,7 +110,7 @@ public sealed class KeyWatchFailoverTests
                 [WPaxosRoles.Learner] = Seams.Hands(WithoutAnnouncementsOfZone1),
             },
         };
-        using var store = new StoreCluster(new PlantedProtocol(deaf), s_twoZones);
+        using var store = new StoreCluster(new PlantedProtocol(deaf), s_twoZones with { Settings = "grid.fz = 0" });
         Write(store, Set("k/remote", "1"));
         var local = store.Cluster.AddClient([ReplicaId.Parse("2.2")], zone: 2);
         local.Execute(Set("k/local", "1"));

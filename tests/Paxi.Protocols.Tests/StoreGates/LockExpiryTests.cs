@@ -138,7 +138,7 @@ public sealed class LockExpiryTests
     [Fact]
     public void A_claim_in_a_zone_that_is_down_delays_only_one_acquisition()
     {
-        using var store = new StoreCluster("wpaxos", TwoZones);
+        using var store = new StoreCluster("wpaxos", TwoZones with { Settings = "grid.fz = 0" });
         store.Do<ConditionalResult>(Try(store)!.Release());
         var far = store.Cluster.AddClient([store.Cluster.Replicas[^1]], zone: 2);
         Assert.Equal(Outcome.Done, far.Execute(Keys.Claim("0000000000000000000 0000000000000001")).Outcome);

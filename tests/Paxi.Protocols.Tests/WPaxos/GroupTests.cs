@@ -18,7 +18,7 @@ namespace Paxi.Protocols.Tests.WPaxos;
 public sealed class GroupTests(ITestOutputHelper output)
 {
     private const int Seconds = 10;
-    private const int PreviousLevel = Epoch.HighestLevel - 1;
+    private const int PreviousLevel = 5;
 
     [Theory]
     [InlineData(9)]

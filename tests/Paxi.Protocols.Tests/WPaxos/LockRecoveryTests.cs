@@ -46,7 +46,8 @@ public sealed class LockRecoveryTests
     public void The_removal_has_the_released_form_until_the_upgrade_is_finished(bool isUpgrading, byte form)
     {
         using var cluster = new SimulatedCluster(
-            WPaxosProtocol.WPaxos, new() { Zones = 3, Nodes = 1, StartsAtLevelZero = isUpgrading });
+            WPaxosProtocol.WPaxos,
+            new() { Zones = 3, Nodes = 1, Settings = "grid.fz = 0", StartsAtLevelZero = isUpgrading });
         cluster.Start();
         cluster.World.Advance(TimeSpan.FromSeconds(3));
         cluster.Node("3.1").Crash();

@@ -91,7 +91,8 @@ public sealed class LostZoneTests
     /// <summary>Each zone has written some of the keys.</summary>
     private static SimulatedCluster Lose(string algorithm, string settings)
     {
-        var options = new ClusterOptions { Zones = 3, Nodes = 3, SpareZones = 1, Settings = settings };
+        var options =
+            new ClusterOptions { Zones = 3, Nodes = 3, SpareZones = 1, Settings = $"grid.fz = 0\n{settings}" };
         var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options);
         cluster.Start();
         cluster.World.Advance(TimeSpan.FromMilliseconds(500));

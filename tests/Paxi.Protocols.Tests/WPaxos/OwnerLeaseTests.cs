@@ -99,7 +99,7 @@ public sealed class OwnerLeaseTests(ITestOutputHelper output)
     [Fact]
     public void Without_a_placement_every_message_has_its_released_form()
     {
-        using var cluster = new LeaseCluster(settings: "read = log\nsteal.adaptive = on");
+        using var cluster = new LeaseCluster(settings: "grid.fz = 0\nread = log\nsteal.adaptive = on");
         var sent = new List<IWireMessage>();
         cluster.Drops = (_, message) =>
         {

@@ -6,6 +6,7 @@ using Paxi.TestKit.World;
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Three zones of three replicas, and a spare one. A round trip takes 1 ms in a zone, and 60 ms beyond.</summary>
+/// <remarks>A zone decides alone (fz = 0), unless the settings say otherwise.</remarks>
 internal static class Regions
 {
     public static SimulatedCluster Start(
@@ -23,7 +24,7 @@ internal static class Regions
             Zones = 3,
             Nodes = 3,
             SpareZones = spareZones,
-            Settings = settings,
+            Settings = $"grid.fz = 0\n{settings}",
             Network = new NetworkOptions { Delay = DelayDistribution.Zones(delays) },
         });
         cluster.Start();

@@ -132,7 +132,7 @@ public sealed class RepairTests
     [Fact]
     public void After_a_restart_of_a_zone_a_new_watch_waits_for_the_connections_to_the_others()
     {
-        using var store = new StoreCluster("wpaxos", new ClusterOptions { Zones = 2 });
+        using var store = new StoreCluster("wpaxos", new ClusterOptions { Zones = 2, Settings = "grid.fz = 0" });
         Put(store, "old");
         store.SetCut(static replica => replica.Zone == 2, true);
         Put(store, "new");
@@ -193,7 +193,8 @@ public sealed class RepairTests
             "a peer answers no comparison" => message is Announced || (message is TableDigests && from.Zone == 1),
             _ => false,
         });
-        using var store = new StoreCluster(protocol, new ClusterOptions { Zones = 2, Nodes = 3, SpareZones = 1 });
+        using var store = new StoreCluster(
+            protocol, new ClusterOptions { Zones = 2, Nodes = 3, SpareZones = 1, Settings = "grid.fz = 0" });
         Put(store, "old");
         using var traffic = new Traffic(store, "2.1");
         string[] down = obstacle == "a zone is down" ? ["1.1", "1.2", "1.3"]

@@ -56,9 +56,25 @@ public sealed class StoredFormatTests
         Assert.Equal(5, epoch.ToJoint(epoch.Voters).ToFinal().ToJoint(epoch.Voters).ToAborted().Level);
     }
 
+    [Fact]
+    public void An_epoch_with_automatic_rules_is_read_and_written_unchanged()
+    {
+        var bytes = Bytes(
+            "01 00 03 07 0000000000000000 01 "   // epoch 1 in format 3, at level 7, with a placement
+            + "8080808008 00 "                   // fz = auto
+            + "01 0363612f 02 01 02 8080808008 " // "ca/" in zones 1 and 2, with fz = auto
+            + "00 02 05 10 20 00 00 00 "         // no earlier placement, and the generation
+            + "02 01000100 02000200 00");        // the voters
+
+        var epoch = Decode(bytes);
+
+        Assert.Equal(Placement.Of(null, null, [PlacementRule.Of("ca/", [1, 2], null)]), epoch.Placement);
+        Assert.Equal(bytes, EpochJournal.Decided(epoch).Value.ToArray());
+    }
+
     [Theory]
     [InlineData("09 00 04", "unknown format 4; upgrade")]
-    [InlineData("09 00 03 07", "unknown level 7; upgrade")]
+    [InlineData("09 00 03 08", "unknown level 8; upgrade")]
     public void An_epoch_of_a_later_release_asks_for_an_upgrade(string bytes, string error) => Assert.Contains(
         error, Assert.Throws<WireFormatException>(() => Decode(Bytes(bytes))).Message, StringComparison.Ordinal);
 

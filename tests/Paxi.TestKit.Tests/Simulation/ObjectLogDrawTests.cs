@@ -13,16 +13,16 @@ public sealed class ObjectLogDrawTests
     [Fact]
     public void Every_grid_that_is_drawn_can_run()
     {
-        var (zoneFaults, nodeFaults) = (new SortedSet<int>(), new SortedSet<int>());
+        var (zoneFaults, nodeFaults) = (new SortedSet<string>(StringComparer.Ordinal), new SortedSet<int>());
         foreach (var plan in Plans("wpaxos", new RunOptions { Zones = 5 }))
         {
             var settings = Settings(plan);
-            zoneFaults.Add(settings.GetInt("grid.fz"));
+            zoneFaults.Add(settings.GetString("grid.fz"));
             nodeFaults.Add(settings.GetInt("grid.fn"));
             GivenSettings.Check(TestProtocols.Find("wpaxos"), plan.ZoneSizes.IsEmpty ? [3, 3, 3, 3, 3] : plan.ZoneSizes, plan.Settings);
         }
 
-        Assert.Equal([0, 1, 2, 3, 4], zoneFaults);
+        Assert.Equal(["0", "1", "2", "3", "4", "auto"], zoneFaults);
         Assert.Equal([-1, 0, 1, 2], nodeFaults);
     }
 

@@ -119,15 +119,19 @@ internal sealed class ClusterBootstrap(
     /// <summary>The first epoch; null if a cluster exists or a founder is missing.</summary>
     public Epoch? FirstEpoch()
     {
+        if (!MayVote || Missing.Any())
+        {
+            return null;
+        }
+
         var voters = state.Current.Voters;
-        return !MayVote || Missing.Any()
-            ? null
-            : new Epoch(1, voters)
-            {
-                Identity = journals.NewCluster(since: 1, voters),
-                Placement = state.Current.Placement,
-                Level = voters.Min(voter => journals.LevelOf(voter, _startedAt) ?? 0),
-            };
+        var level = voters.Min(voter => journals.LevelOf(voter, _startedAt) ?? 0);
+        return new Epoch(1, voters)
+        {
+            Identity = journals.NewCluster(since: 1, voters),
+            Placement = state.Current.Placement?.AtLevel(level, voters),
+            Level = level,
+        };
     }
 
     private string ExplainMissing() =>

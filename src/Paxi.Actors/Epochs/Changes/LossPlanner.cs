@@ -6,6 +6,7 @@ using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Quorums;
 using Paxi.Core.Commands;
+using Paxi.Remoting.Configuration;
 using Paxi.Shared;
 
 namespace Paxi.Actors.Epochs.Changes;
@@ -84,7 +85,7 @@ internal sealed class LossPlanner(
         };
         return epoch.ToJoint(survivors) with
         {
-            Placement = Without(zone, epoch.Placement ?? Configured(), survivors),
+            Placement = Without(zone, epoch.Placement ?? PlacementSettings.Grid(settings), survivors),
             Generation = epoch.Generation with { PendingLoss = loss },
         };
     }
@@ -130,8 +131,11 @@ internal sealed class LossPlanner(
     private static Placement Without(ushort lost, Placement placement, ImmutableArray<ReplicaId> survivors)
     {
         ushort[] zones = [.. survivors.Select(static voter => voter.Zone).Distinct()];
-        var zoneFaults = Math.Min(placement.ZoneFaults, zones.Length - 1);
-        return new Placement(zoneFaults, placement.NodeFaults, placement.Rules.Select(Reduce));
+        var zoneFaults = Lowered(placement.Default, zones.Length);
+        return Placement.Of(zoneFaults, placement.NodeFaults, placement.Rules.Select(Reduce));
+
+        static int? Lowered(PlacementRule rule, int left) =>
+            rule.IsAutomatic ? null : Math.Min(rule.ZoneFaults, left - 1);
 
         PlacementRule Reduce(PlacementRule rule)
         {
@@ -142,8 +146,8 @@ internal sealed class LossPlanner(
 
             var left = zones.Count(rule.Includes);
             return left > 0
-                ? new(rule.Prefix, rule.Zones.Remove(lost), Math.Min(rule.ZoneFaults, left - 1))
-                : new(rule.Prefix, [], zoneFaults);
+                ? PlacementRule.Of(rule.Prefix, rule.Zones.Remove(lost), Lowered(rule, left))
+                : PlacementRule.Of(rule.Prefix, [], zoneFaults);
         }
     }
 
@@ -180,10 +184,6 @@ internal sealed class LossPlanner(
         return null;
     }
 
-    /// <summary>The quorums of an epoch without a placement. The rules in the file do not apply to it.</summary>
-    private Placement Configured() =>
-        new(settings.GetInt("grid.fz"), settings.GetInt("grid.fn") is >= 0 and var faults ? faults : null, []);
-
     private string DescribeSilence(ushort zone, Epoch joint) =>
         host.Now - joint.Before.Except(joint.Voters).Max(peers.HeardAt) is { } silence
             ? string.Create(CultureInfo.InvariantCulture,
@@ -193,7 +193,7 @@ internal sealed class LossPlanner(
 
     private string Describe(KeyGroup group, Epoch joint)
     {
-        var before = (joint.PlacementBefore ?? Configured()).RuleOf(group.Prefix);
+        var before = (joint.PlacementBefore ?? PlacementSettings.Grid(settings)).RuleOf(group.Prefix);
         var keys = DescribeKeys(group, joint);
         var effect = DescribeEffect(group, joint);
         return $"  {keys}: {effect}{(group.Rule == before ? "" : $" New rule: {group.Rule!.Terms}.")}";

@@ -31,6 +31,11 @@ internal sealed class MembershipRules(
             return error;
         }
 
+        if (joint is { Placement.HasAutomaticRule: true, Level: < Epoch.AutomaticLevel })
+        {
+            return "fz = auto needs a finished upgrade; run `paxi upgrade finish` first, or give fz a number";
+        }
+
         try
         {
             if (!keepsPlacement)

@@ -63,11 +63,10 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
             return null;
         }
 
-        var placement = epoch.IsJoint ? epoch.PlacementBefore : epoch.Placement;
         return new BackupOrigin(
             ClockFloor.Microseconds(DateTimeOffset.UtcNow),
             Math.Max(replay.HighestKeyRevision, epoch.Generation.RevisionFloor), epoch.Generation.FenceFloor,
-            SavedPlacement.Encode(placement is null ? null : PlacementDocument.Of(placement)));
+            SavedPlacement.Encode(PlacementDocument.InForce(epoch)));
     }
 
     /// <param name="revision">The highest revision of a saved key.</param>

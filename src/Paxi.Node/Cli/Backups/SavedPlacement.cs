@@ -12,7 +12,7 @@ internal sealed class SavedPlacement(Placement saved)
 {
     /// <summary>The text of a file for <c>paxi placement apply</c>, in one line.</summary>
     public string Settings => FormattableString.Invariant(
-        $"grid {{ fz = {saved.ZoneFaults}, fn = {saved.NodeFaults ?? -1} }}, ")
+        $"grid {{ fz = {saved.Default.ZoneFaultsText}, fn = {saved.NodeFaults ?? -1} }}, ")
         + $"placement = [{string.Join(", ", saved.Rules.Select(Show))}]";
 
     public static JsonElement? Encode(PlacementDocument? placement) =>
@@ -64,5 +64,5 @@ internal sealed class SavedPlacement(Placement saved)
 
     private static string Show(PlacementRule rule) => $"{{ prefix = {SettingsLoader.Quote(rule.Prefix)}, "
         + (rule.Zones.IsEmpty ? "" : $"zones = [{string.Join(", ", rule.Zones)}], ")
-        + FormattableString.Invariant($"fz = {rule.ZoneFaults} }}");
+        + $"fz = {rule.ZoneFaultsText} }}";
 }

@@ -14,7 +14,7 @@ internal sealed class LostZoneRemoval(
     ReplicaId[] voters)
 {
     public const string LockTtlAdvice = "Pass the longest TTL of any lock or lease that your programs use, or a lock "
-        + "can get two holders. The longest default TTL is that of an Akka lease, 120 s.";
+        + "can get two holders. The longest default TTL is that of an Akka lease, 120 s";
 
     private IEnumerable<ReplicaId> Answering =>
         answers.Where(static answer => answer.HasResponded).Select(static answer => answer.Id).Intersect(voters);
@@ -31,7 +31,7 @@ internal sealed class LostZoneRemoval(
         {
             context.Error.WriteLine($"If zone {zone} is lost for good, make sure that its replicas stay stopped, "
                 + $"and run `paxi leave {zone} --accept-loss --lock-ttl SECONDS`.");
-            context.Error.WriteLine(LockTtlAdvice);
+            context.Error.WriteLine($"{LockTtlAdvice}.");
         }
     }
 

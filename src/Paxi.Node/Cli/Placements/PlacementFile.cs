@@ -59,8 +59,8 @@ internal sealed class PlacementFile
         try
         {
             var read = PlacementSettings.Read(_section.WithFallback(FormattableString.Invariant(
-                $"grid {{ fz = {current.ZoneFaults}, fn = {current.NodeFaults ?? -1}, rows = off }}")));
-            var wanted = Rules is null ? new Placement(read.ZoneFaults, read.NodeFaults, current.Rules) : read;
+                $"grid {{ fz = {current.Default.ZoneFaultsText}, fn = {current.NodeFaults ?? -1}, rows = off }}")));
+            var wanted = Rules is null ? read.WithRules(current.Rules) : read;
             wanted.Check([.. voters]);
             return wanted;
         }

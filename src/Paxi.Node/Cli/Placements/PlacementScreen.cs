@@ -53,7 +53,7 @@ internal static class PlacementScreen
                 one.Rule.Prefix,
                 one.Zones,
                 AllZones = one.Rule.Zones.IsEmpty,
-                Fz = one.Rule.ZoneFaults,
+                Fz = one.ZoneFaults,
                 one.WriteZones,
                 one.CreateZones,
                 one.ZonesDown,
@@ -77,7 +77,7 @@ internal static class PlacementScreen
         {
             table.Add(
                 one.Rule.Prefix.Length == 0 ? "(default)" : ValueText.Escape(one.Rule.Prefix),
-                one.Rule.Zones.IsEmpty ? "all" : string.Join(',', one.Rule.Zones), Answers.Number(one.Rule.ZoneFaults),
+                one.Rule.Zones.IsEmpty ? "all" : string.Join(',', one.Rule.Zones), Answers.Number(one.ZoneFaults),
                 Awaited(one, one.WriteZones), Awaited(one, one.CreateZones),
                 Tolerated(one, one.ZonesDown), Tolerated(one, one.ZonesLost));
         }

@@ -18,9 +18,6 @@ internal sealed record PrefixChange(string Prefix, PlacementRule Old, PlacementR
             .Where(static change => change.Old != change.New),
     ];
 
-    public override string ToString() => $"{Keys}: {Show(Old)} -> {Show(New)}"
+    public override string ToString() => $"{Keys}: {Old.Terms} -> {New.Terms}"
         + (Old.Prefix != Prefix ? " (rule added)" : New.Prefix != Prefix ? " (rule removed)" : "");
-
-    private static string Show(PlacementRule rule) =>
-        $"{(rule.Zones.IsEmpty ? "all zones" : $"zones = [{string.Join(", ", rule.Zones)}]")}, fz = {rule.ZoneFaults}";
 }

@@ -8,6 +8,8 @@ internal sealed class RuleGuarantees(PlacementRule rule, int? nodeFaults, Replic
 {
     public PlacementRule Rule => rule;
 
+    public int ZoneFaults => rule.ZoneFaultsAmong(voters);
+
     /// <summary>The zones that vote.</summary>
     public ushort[] Zones => [.. AllZones.Where(rule.Includes)];
 
@@ -15,13 +17,13 @@ internal sealed class RuleGuarantees(PlacementRule rule, int? nodeFaults, Replic
     public ushort[] OtherZones => [.. AllZones.Except(Zones)];
 
     /// <summary>The number of zones in a phase-2 quorum.</summary>
-    public int WriteZones => rule.ZoneFaults + 1;
+    public int WriteZones => ZoneFaults + 1;
 
     /// <summary>Creating a key or changing its owner needs the quorums of both phases.</summary>
-    public int CreateZones => Math.Max(Zones.Length - rule.ZoneFaults, WriteZones);
+    public int CreateZones => Math.Max(Zones.Length - ZoneFaults, WriteZones);
 
     /// <summary>How many voting zones may lose their disks without losing an acknowledged write.</summary>
-    public int ZonesLost => rule.ZoneFaults;
+    public int ZonesLost => ZoneFaults;
 
     /// <summary>How many voting zones may be down while every operation continues.</summary>
     public int ZonesDown => Zones.Length - CreateZones;

@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Node.Cli.Screens;
 
@@ -108,8 +109,10 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
     private bool CanRaiseZoneFaults()
     {
         var section = settings.Newest!.Section;
+        var zoneFaults =
+            status.NewestEpoch?.Status?.Placement?.Fz ?? PlacementSettings.ZoneFaultsWithoutPlacement(section);
         return KnownProtocols.Named(status.Algorithm) is { Promises.PlacementRules: true }
-            && !section.GetBoolean("grid.rows") && section.GetInt("grid.fz") == 0
+            && !section.GetBoolean("grid.rows") && zoneFaults == 0
             && Voters.DistinctBy(static voter => voter.Zone).Count() >= ZonesForFz1;
     }
 

@@ -15,7 +15,7 @@ public sealed record WPaxosOptions : ProtocolOptions
         Pipeline = Whole(paxi, "owners.pipeline", 1, 64);
         IsAdaptive = paxi.GetBoolean("steal.adaptive");
         IsThrifty = paxi.GetBoolean("thrifty");
-        ZoneFaults = Whole(paxi, "grid.fz", 0, 63);
+        ZoneFaults = paxi.GetString("grid.fz") == "auto" ? 0 : Whole(paxi, "grid.fz", 0, 63);
         NodeFaults = Whole(paxi, "grid.fn", -1, 63);
         HasRows = paxi.GetBoolean("grid.rows");
         Partition = paxi.GetString("partition") ?? "";
@@ -79,6 +79,7 @@ public sealed record WPaxosOptions : ProtocolOptions
     public bool IsAdaptive { get; init; }
 
     /// <summary>The number of entire zones that may fail, which the paper calls fz.</summary>
+    /// <remarks>It applies to an epoch without a placement, where <c>auto</c> means 0.</remarks>
     public int ZoneFaults { get; init; }
 
     /// <summary>The number of replicas that may fail in each other zone (fn); -1 for a minority.</summary>
