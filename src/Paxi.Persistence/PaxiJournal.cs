@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 
 namespace Paxi.Persistence;
@@ -16,7 +17,7 @@ internal sealed class PaxiJournal(Config config) : AsyncWriteJournal
     private readonly StoreConnection _store = StoreConnection.Of(Context.System);
     private readonly string? _serializer = config.GetString("serializer");
     private readonly OperationOrder _writes = new();
-    private readonly TagSequencer _sequencer = new(StoreConnection.Of(Context.System).Prefix, Context.System.Scheduler);
+    private readonly TagSequencer _sequencer = new(StoreConnection.Of(Context.System).Prefix, Context.System.Clock());
 
     // Akka answers the writes of all actors in order, so a write must not wait for a long deletion.
     private readonly OperationOrder _deletions = new();

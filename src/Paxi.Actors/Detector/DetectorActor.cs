@@ -70,7 +70,7 @@ public sealed class DetectorActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+    private static TimeSpan Now => Context.System.Clock().MonotonicClock;
 
     /// <summary>Whether the promises for a candidate may still be waiting for slow disks or saturated links.</summary>
     private bool AwaitsCandidate => _yieldedAt is { } since

@@ -12,7 +12,7 @@ internal sealed class EpochHost(IActorContext actor, IWithTimers owner, ILinks l
 {
     private static readonly object s_noToken = new();
 
-    public TimeSpan Now => actor.System.Scheduler.MonotonicClock;
+    public TimeSpan Now => actor.System.Clock().MonotonicClock;
 
     public DateTimeOffset WallClock => actor.System.Scheduler.Now;
 

@@ -258,7 +258,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
             return;
         }
 
-        var now = Context.System.Scheduler.MonotonicClock;
+        var now = Context.System.Clock().MonotonicClock;
         _parts.Peers.Note(heartbeat.From, heartbeat.Number, heartbeat.IsSynced, now);
         _parts.Removal.Check(_parts.Peers);
         _parts.Liveness.OnHeartbeat(heartbeat);

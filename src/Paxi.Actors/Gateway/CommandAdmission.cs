@@ -21,7 +21,7 @@ namespace Paxi.Actors.Gateway;
 internal sealed class CommandAdmission(
     ReplicaContext context, MachineMonitor monitor, IWithTimers gateway, IActorContext actor,
     Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
-    : AdmissionFilter(pass, answer, actor.System.Scheduler)
+    : AdmissionFilter(pass, answer, actor.System.Clock())
 {
     /// <summary>For this long after its start, a replica may simply not have heard from its peers yet.</summary>
     private static readonly TimeSpan StartupGrace = TimeSpan.FromSeconds(3);
@@ -29,7 +29,7 @@ internal sealed class CommandAdmission(
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
 
     /// <summary>Answers other gateways that this replica has no key-value store.</summary>
-    private readonly FeatureNegotiation _consent = new(context, actor.Self, agrees: false, actor.System.Scheduler);
+    private readonly FeatureNegotiation _consent = new(context, actor.Self, agrees: false, actor.System.Clock());
 
     public override void Take(IncomingBatch batch)
     {

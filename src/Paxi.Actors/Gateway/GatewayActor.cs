@@ -66,7 +66,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     {
         (_context, _protocol) = (context, protocol);
         _served = new ServedCommands(context.Self);
-        _largeRequests = context.HeapBytes is { } heap ? new(heap, Context.System.Scheduler, transport.Reply) : null;
+        _largeRequests = context.HeapBytes is { } heap ? new(heap, Context.System.Clock(), transport.Reply) : null;
 
         // The stages are created from the last to the first, because each passes its blocks to a later one.
         _replies = new ReplyRouter(context, transport, _served, Context, OnOwnReply) { Answered = OnClientReply };

@@ -41,7 +41,7 @@ internal sealed class HeldWatches(
     private static readonly TimeSpan s_tick = WatchHold.MaxDuration / 5;
 
     private readonly IActorRef _self = actor.Self;
-    private readonly ITimeProvider _time = actor.System.Scheduler;
+    private readonly ITimeProvider _time = actor.System.Clock();
     private readonly HeldReadIndex _held = new();
 
     /// <summary>The reads answered within <see cref="Compact.Grace"/> whose watch has not polled again.</summary>

@@ -55,7 +55,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
     public QuotaAdmission(
         ReplicaContext context, IProtocol protocol, long defaultBytes, IWithTimers gateway, IActorContext actor,
         Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
-        : base(pass, answer, actor.System.Scheduler)
+        : base(pass, answer, actor.System.Clock())
     {
         (_context, _gateway, _log) = (context, gateway, actor.GetLogger());
         _inFlight = new WritesInFlight(Time);

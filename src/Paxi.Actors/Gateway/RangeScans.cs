@@ -30,7 +30,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     private readonly (IActorRef Gateway, IActorRef Replica) _actors = (actor.Self, actor.Parent);
-    private readonly ITimeProvider _clock = actor.System.Scheduler;
+    private readonly ITimeProvider _clock = actor.System.Clock();
     private readonly List<Page> _running = [];
     private readonly List<Page> _waiting = [];
     private readonly Dictionary<KeysQuery, RangeQuestion> _questions = [];

@@ -27,7 +27,7 @@ internal sealed class ReplyRouter(
     private readonly Origins _earlierClients = new();
 
     private readonly IActorRef _gateway = actor.Self;
-    private readonly IScheduler _scheduler = actor.System.Scheduler;
+    private readonly ITimeProvider _clock = actor.System.Clock();
 
     /// <summary>Null while no traffic reports are requested.</summary>
     private ClientSampler? _sampler;
@@ -36,7 +36,7 @@ internal sealed class ReplyRouter(
     public Action<IClientReply>? Answered { get; init; }
 
     /// <summary>The large commands that wait for a reply.</summary>
-    public LargeCommands Large { get; } = new(context.Saturation, actor.System.Scheduler);
+    public LargeCommands Large { get; } = new(context.Saturation, actor.System.Clock());
 
     public WaitingSessions Waiting { get; } = new(context.Quorums);
 
@@ -70,7 +70,7 @@ internal sealed class ReplyRouter(
 
     /// <summary>Adds the clients' activity. Sampling continues for as long as reports are requested.</summary>
     public TrafficReport WithClients(TrafficReport traffic) =>
-        traffic with { Clients = (_sampler ??= new ClientSampler(_scheduler)).Report() };
+        traffic with { Clients = (_sampler ??= new ClientSampler(_clock)).Report() };
 
     public void Answer(Executed executed)
     {

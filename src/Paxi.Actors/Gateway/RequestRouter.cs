@@ -60,8 +60,8 @@ internal sealed class RequestRouter
         (_context, _protocol, _replies, _served, _gateway) = (context, protocol, replies, served, actor.Self);
         _isVoter = context.Quorums.IndexOf(context.Self) >= 0;
         _keepsClients = protocol.KeepsClients(context.Settings);
-        _forwarder = new Forwarder(context, served, replies, actor.System.Scheduler);
-        _held = new HeldRequests<IncomingBatch>(gateway, actor.System.Scheduler);
+        _forwarder = new Forwarder(context, served, replies, actor.System.Clock());
+        _held = new HeldRequests<IncomingBatch>(gateway, actor.System.Clock());
         _deduplicator = protocol.Promises.TakesCopies
             ? null
             : new WriteDeduplicator(context.Self, context.OwnStateMachine, context.Random("first copies"));

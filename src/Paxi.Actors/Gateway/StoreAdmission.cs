@@ -22,11 +22,11 @@ namespace Paxi.Actors.Gateway;
 internal sealed class StoreAdmission(
     ReplicaContext context, IProtocol protocol, IWithTimers gateway, IActorContext actor,
     Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
-    : AdmissionFilter(pass, answer, actor.System.Scheduler)
+    : AdmissionFilter(pass, answer, actor.System.Clock())
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly StoreFeatures _features = new(context, protocol, actor.Self, actor.System.Scheduler);
+    private readonly StoreFeatures _features = new(context, protocol, actor.Self, actor.System.Clock());
     private readonly bool _hasTotalOrder = protocol.Promises.OneLog;
     private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
 

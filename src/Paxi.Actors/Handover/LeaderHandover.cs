@@ -58,7 +58,7 @@ public sealed class LeaderHandover
     /// <summary>The highest ballot whose leader has resigned. Heartbeats up to it get no lease.</summary>
     public Ballot Resigned { get; private set; }
 
-    private TimeSpan Now => _actor.System.Scheduler.MonotonicClock;
+    private TimeSpan Now => _actor.System.Clock().MonotonicClock;
 
     private ReplicaId? Leader => _host.Leader is { IsZero: false } ballot ? ballot.Owner : null;
 

@@ -14,7 +14,8 @@ namespace Paxi.Actors.Links;
 /// <see cref="LinksActor.StartRoles"/> describes the properties that come from that message.
 /// </summary>
 internal sealed class LocalReplica(
-    ReplicaId self, AgreedSettings settings, ImmutableArray<ReplicaId> members, WireRegistry registry, IScheduler clock)
+    ReplicaId self, AgreedSettings settings, ImmutableArray<ReplicaId> members, WireRegistry registry,
+    ITimeProvider clock)
 {
     private LinksActor.StartRoles _start = new(Number: 0, Epoch: 0, LevelFingerprint.Any, members);
 

@@ -41,7 +41,7 @@ internal sealed class PeerLocator
 
     public PeerAddresses Addresses { get; }
 
-    private TimeSpan Now => _context.System.Scheduler.MonotonicClock;
+    private TimeSpan Now => _context.System.Clock().MonotonicClock;
 
     /// <summary>The address of an envelope's sender; null if it names none, or cannot be dialled.</summary>
     public static Address? AddressOf(IActorRef sender) => sender.Path.Address is { HasGlobalScope: true } address

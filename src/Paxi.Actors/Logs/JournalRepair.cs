@@ -22,7 +22,7 @@ internal sealed class JournalRepair : IDisposable
     private readonly SnapshotStore _store;
     private readonly Action _step;
     private readonly IActorRef _self;
-    private readonly IScheduler _scheduler;
+    private readonly ActorSystem _system;
     private readonly ILoggingAdapter _log;
     private readonly RoleCounter _damaged;
     private readonly RoleCounter _repairs;
@@ -43,7 +43,7 @@ internal sealed class JournalRepair : IDisposable
         Func<long>? executed = null)
     {
         (_context, _options, _store, _step) = (context, options, store, step);
-        (_self, _scheduler, _log) = (actor.Self, actor.System.Scheduler, actor.GetLogger());
+        (_self, _system, _log) = (actor.Self, actor.System, actor.GetLogger());
         _damaged = new RoleCounter(JournalMetrics.Damaged, context.Self);
         _repairs = new RoleCounter(JournalMetrics.Repairs, context.Self);
 
@@ -80,7 +80,7 @@ internal sealed class JournalRepair : IDisposable
     /// </summary>
     public bool TryBeginWrite()
     {
-        var now = _scheduler.MonotonicClock;
+        var now = _system.Clock().MonotonicClock;
         if (!_store.NeedsRepair || _store.IsWriting || now < _nextWrite)
         {
             return false;
@@ -144,7 +144,7 @@ internal sealed class JournalRepair : IDisposable
         _step();
         if (_isRepairing)
         {
-            _timer = _scheduler.ScheduleTellOnceCancelable(
+            _timer = _system.Scheduler.ScheduleTellOnceCancelable(
                 _options.RetransmitInterval, _self, RepairDue.Instance, _self);
         }
         else

@@ -24,7 +24,7 @@ internal sealed class JournalVerifier(
     private const double BytesPerSecond = 8 << 20;
 
     private readonly IActorRef _self = actor.Self;
-    private readonly IScheduler _scheduler = actor.System.Scheduler;
+    private readonly ActorSystem _system = actor.System;
     private readonly ILoggingAdapter _log = actor.GetLogger();
     private readonly RoleCounter _verifications = new(JournalMetrics.Verifications, context.Self);
     private ICancelable? _timer;
@@ -34,7 +34,8 @@ internal sealed class JournalVerifier(
     {
         if (options.VerifyInterval.Ticks is > 0 and var interval)
         {
-            Schedule(TimeSpan.FromTicks(interval - (_scheduler.MonotonicClock.Ticks % interval)), new PartDue(null, 0));
+            var now = _system.Clock().MonotonicClock.Ticks;
+            Schedule(TimeSpan.FromTicks(interval - (now % interval)), new PartDue(null, 0));
         }
     }
 
@@ -118,7 +119,7 @@ internal sealed class JournalVerifier(
     }
 
     private void Schedule(TimeSpan delay, object due) =>
-        _timer = _scheduler.ScheduleTellOnceCancelable(delay, _self, due, _self);
+        _timer = _system.Scheduler.ScheduleTellOnceCancelable(delay, _self, due, _self);
 
     /// <param name="Snapshot">Null at the beginning of a pass.</param>
     private sealed record PartDue(SnapshotHeader? Snapshot, int Number)

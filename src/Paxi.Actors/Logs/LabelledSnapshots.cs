@@ -28,7 +28,7 @@ public sealed class LabelledSnapshots : IDisposable
     private readonly ReplicatedState _state;
     private readonly ILabelledState _learner;
     private readonly IActorRef _self;
-    private readonly IScheduler _clock;
+    private readonly ITimeProvider _clock;
     private readonly ILoggingAdapter _log;
     private readonly SnapshotStore _store;
     private readonly JournalRepair _repair;
@@ -47,7 +47,7 @@ public sealed class LabelledSnapshots : IDisposable
         ReplicaContext context, LogOptions options, ReplicatedState state, ILabelledState learner, IActorContext actor)
     {
         (_context, _options, _state, _learner) = (context, options, state, learner);
-        (_self, _clock, _log) = (actor.Self, actor.System.Scheduler, actor.GetLogger());
+        (_self, _clock, _log) = (actor.Self, actor.System.Clock(), actor.GetLogger());
         SnapshotJournal.Reserve(context.Journal);
         _store = new SnapshotStore(context, options, () => _clock.MonotonicClock, OnFailed)
         {

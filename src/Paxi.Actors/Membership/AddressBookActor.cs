@@ -52,8 +52,8 @@ internal sealed class AddressBookActor : ReceiveActor
         Action<byte[], IActorRef>? administer, bool hasRest, NodeSearch? search)
     {
         _search = search;
-        var scheduler = Context.System.Scheduler;
-        _idClaims = book.IdClaims ??= new IdClaims(() => scheduler.MonotonicClock);
+        var clock = Context.System.Clock();
+        _idClaims = book.IdClaims ??= new IdClaims(() => clock.MonotonicClock);
         (_book, _save, _contacts, _clusterId) = (book, save, contacts, cluster);
         Receive<string>(static text => text == Question, _ =>
         {

@@ -15,7 +15,7 @@ namespace Paxi.Actors.Replicas;
 /// <summary>Creates the contexts of a replica's children, and holds the state that outlasts the roles.</summary>
 /// <param name="linksActor">The replica's <see cref="LinksActor"/>.</param>
 internal sealed class ContextFactory(
-    ReplicaStart start, IActorRef linksActor, TrackedJournal tracked, DiskWatch disk, IScheduler scheduler)
+    ReplicaStart start, IActorRef linksActor, TrackedJournal tracked, DiskWatch disk, ITimeProvider clock)
 {
     private readonly RepairFlag _underRepair = new();
     private readonly ExpectedVoters _expectedVoters = new();
@@ -66,7 +66,7 @@ internal sealed class ContextFactory(
             ? context.WatchedBy(previous?.MachineMonitor ?? CreateMonitor(machine))
             : context.WatchedBy(previous?.StoreMonitor ?? new StoreMonitor());
         context = start.Protocol.Promises is { HasKeyLocks: true, HasKeyLogs: false }
-            ? context.FollowingLocks(scheduler)
+            ? context.FollowingLocks(clock)
             : context;
         return (previous?.WithRetainedState(context) ?? context, links);
     }
@@ -86,7 +86,7 @@ internal sealed class ContextFactory(
 
     private MachineMonitor CreateMonitor(IStateMachine machine) => new(
         machine, start.Settings.GetTimeSpan("state-machine.compare-interval"),
-        Random.Fork($"machine-{Starts}").NextUInt64(), () => scheduler.MonotonicClock);
+        Random.Fork($"machine-{Starts}").NextUInt64(), () => clock.MonotonicClock);
 
     private ReplicaContext Create(
         Epoch epoch, Func<ImmutableArray<ReplicaId>, QuorumSystem> rules, IActorRef journal, ILinks links,

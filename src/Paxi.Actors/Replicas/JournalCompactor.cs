@@ -77,7 +77,7 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+    private static TimeSpan Now => Context.System.Clock().MonotonicClock;
 
     private DiskSpace? Space => ((IMeasuredStore)store).Space;
 

@@ -92,7 +92,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         _tracked = new TrackedJournal(start.Store);
         var disk = new DiskWatch(start.Self, start.Settings.GetTimeSpan("election-timeout"), _log);
         var orderlyStop = new GracefulShutdown(Self, start.Protocol);
-        _contexts = new ContextFactory(start, links, _tracked, disk, Context.System.Scheduler);
+        _contexts = new ContextFactory(start, links, _tracked, disk, Context.System.Clock());
         _children = new ReplicaChildren(start, Context, links, _tracked, disk, _contexts, orderlyStop, _log);
         _status = new StatusReporter(start, Context, Timers, links, _children, _tracked, disk);
         _requests = new AdminRequests(start, Context, links, _children, orderlyStop);
@@ -119,7 +119,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         var leases = new LeaseSettings(_start.Settings.GetTimeSpan("lease.duration"), _start.Agreed.Fingerprint);
-        _oldLeasesEnd = Context.System.Scheduler.MonotonicClock + leases.WaitAfter(_tracked.Leases);
+        _oldLeasesEnd = Context.System.Clock().MonotonicClock + leases.WaitAfter(_tracked.Leases);
         _tracked.Leases = leases;
         _children.Initialize();
         OpenJournal();
@@ -265,7 +265,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private void OpenJournal()
     {
         // The commit replaces the stored lease settings, which a restart during the wait must still find.
-        var wait = Math.Ceiling((_oldLeasesEnd - Context.System.Scheduler.MonotonicClock).TotalMilliseconds);
+        var wait = Math.Ceiling((_oldLeasesEnd - Context.System.Clock().MonotonicClock).TotalMilliseconds);
         if (wait > 0)
         {
             Enter(new AwaitingLeases(TimeSpan.FromMilliseconds(wait),
@@ -494,7 +494,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private void Restart(string reason)
     {
-        var failures = _failures.Add(Context.System.Scheduler.MonotonicClock);
+        var failures = _failures.Add(Context.System.Clock().MonotonicClock);
         if (failures <= MaxRestarts)
         {
             Stop(new Stopping(reason, s_restartPause));

@@ -20,10 +20,10 @@ internal sealed class StatusReporter(
         switch (message)
         {
             case StatusRequest when phase is ChangingEpoch && start.SendsKeepalives:
-                DeferStatus(new DeferredStatus(actor.System.Scheduler.MonotonicClock + s_maxStatusDelay));
+                DeferStatus(new DeferredStatus(actor.System.Clock().MonotonicClock + s_maxStatusDelay));
                 break;
             case DeferredStatus deferred when phase is ChangingEpoch
-                && actor.System.Scheduler.MonotonicClock < deferred.Until:
+                && actor.System.Clock().MonotonicClock < deferred.Until:
                 DeferStatus(deferred);
                 break;
             case StatusRequest or DeferredStatus:

@@ -15,7 +15,7 @@ public abstract class RoleActor : UntypedActor, IWithTimers
     /// <summary>
     /// The scheduler's monotonic clock, which is virtual in a simulation. Use it only while handling a message.
     /// </summary>
-    protected static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+    protected static TimeSpan Now => Context.System.Clock().MonotonicClock;
 
     /// <summary>Returns the role's status, for <c>paxi status</c> and a transcript's <c>state</c>.</summary>
     protected abstract RoleStatus Status();

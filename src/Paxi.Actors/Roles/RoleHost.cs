@@ -27,7 +27,7 @@ internal interface IRoleHost
 
 internal sealed class RoleHost(ReplicaContext context, IActorContext actor, IWithTimers owner) : IRoleHost
 {
-    public TimeSpan Now => actor.System.Scheduler.MonotonicClock;
+    public TimeSpan Now => actor.System.Clock().MonotonicClock;
 
     public IActorRef Self { get; } = actor.Self;
 

@@ -108,7 +108,7 @@ public abstract class LogReplica<TState> : SimpleReplica, ILogReplica
 
     private protected sealed override void Load()
     {
-        _queues = new LeaderQueues(Kernel, Options, Context.System.Scheduler);
+        _queues = new LeaderQueues(Kernel, Options, Context.System.Clock());
         Log = new ReplicatedLog(Kernel, Options.Log, Outbox);
         _handover = this is ITransfersLeadership protocol
             ? new LeaderHandover(new HandoverHost(this, protocol), Kernel, SimpleOptions.LogRoles, Context)

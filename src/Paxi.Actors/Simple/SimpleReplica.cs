@@ -171,7 +171,7 @@ public abstract class SimpleReplica : RoleActor
     {
         (Kernel, Settings, Options) = (context, settings.In(context.Settings), new SimpleOptions(context.Settings));
         (Peers, Random) = (Members.Remove(Id), context.Random(SimpleOptions.Role));
-        (_handlers, _timers) = (Handlers.Of(GetType()), new ActionTimers(this, Context.System.Scheduler));
+        (_handlers, _timers) = (Handlers.Of(GetType()), new ActionTimers(this, Context.System.Clock()));
         Outbox = new Outbox(context.Journal, Self);
         Load();
     }

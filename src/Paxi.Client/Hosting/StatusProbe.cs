@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Client.Members;
+using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Client.Hosting;
 
@@ -24,7 +25,7 @@ internal sealed class StatusProbe(Func<Task<ReplicaStatus?>> ask, TimeProvider t
 
     /// <summary>Asks the replica to which the client sends reads of that mode.</summary>
     public static StatusProbe Of(PaxiClient client, ReadMode? mode) =>
-        new(() => AskAsync(client.Actor, mode), TimeProvider.System);
+        new(() => AskAsync(client.Actor, mode), MachineTime.Instance);
 
     /// <returns>The current status, or the previous one if the answer is late, or null if it is unknown.</returns>
     public async Task<ReplicaStatus?> GetAsync(CancellationToken cancellation)

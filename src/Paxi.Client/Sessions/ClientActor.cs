@@ -126,7 +126,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     protected override void OnReceive(object message)
     {
-        var now = Context.System.Scheduler.MonotonicClock.Ticks;
+        var now = Context.System.Clock().MonotonicClock.Ticks;
         switch (message)
         {
             case ClientReplies replies:

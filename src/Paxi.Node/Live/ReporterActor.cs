@@ -51,7 +51,7 @@ internal sealed class ReporterActor(
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
+    private static TimeSpan Now => Context.System.Clock().HighResMonotonicClock;
 
     public static Props Props(
         ReplicaHandle replica, Func<ClusterInfo> roster, ReplicaPaths paths, Func<IActorRef, bool> takesFaults) =>

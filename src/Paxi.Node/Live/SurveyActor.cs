@@ -37,7 +37,7 @@ internal sealed class SurveyActor(
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
+    private static TimeSpan Now => Context.System.Clock().HighResMonotonicClock;
 
     public static Props Props(
         ReplicaAccess access, Func<ClusterInfo> roster, ReplicaPaths paths, IReadOnlyList<string> regions,

@@ -40,7 +40,7 @@ internal sealed class RegistersActor : RoleActor
 
     public RegistersActor(ReplicaContext context, AbdOptions options)
     {
-        var clock = Context.System.Scheduler;
+        var clock = Context.System.Clock();
         (_context, _options, _table) = (context, options, new RegisterTable(context.Store));
         _rounds = new RoundTable(context, this, AbdProtocol.Registers, options.RetransmitInterval, options.Patience);
         _operations = new OperationCoordinator(context, options, _table, _rounds, this, clock);

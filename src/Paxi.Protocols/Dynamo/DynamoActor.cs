@@ -49,7 +49,7 @@ internal sealed class DynamoActor : RoleActor
         context.CountTowardsQuota(() => _table.Bytes);
         _writes = new WriteQueue(context.Journal, _table);
         _coordinator = new RequestCoordinator(
-            context, options, _placement, _table, _writes, _peers, Context.System.Scheduler);
+            context, options, _placement, _table, _writes, _peers, Context.System.Clock());
         _synchronizer = new ReplicaSynchronizer(context, options, _placement, _table, _writes, _peers, this);
         _ringChange = new RingChange(context, options, _placement, _table, _peers, _synchronizer);
         _fetched = new Outbox(context.Links, options.MaxBatchBytes, entries => new Fetched(context.Self, entries));

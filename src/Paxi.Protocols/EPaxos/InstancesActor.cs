@@ -23,7 +23,7 @@ internal sealed class InstancesActor : RoleActor
     {
         (_context, _options) = (context, new EPaxosOptions(context.Settings));
         _flusher = new Flusher(this, Self);
-        _parts = new Agreement(context, _options, Context.System.Scheduler, Self);
+        _parts = new Agreement(context, _options, Context.System.Clock(), Self);
     }
 
     public static Props Props(ReplicaContext context) => Akka.Actor.Props.Create(() => new InstancesActor(context));

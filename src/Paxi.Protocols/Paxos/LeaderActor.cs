@@ -299,7 +299,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         }
 
         _leadership = new Leadership(
-            _context, _options, slots, _waiting, _flusher, _counters, _handover, Timers, Context.System.Scheduler);
+            _context, _options, slots, _waiting, _flusher, _counters, _handover, Timers, Context.System.Clock());
         Timers.CancelAll();
         _log.Info("{0} leads with ballot {1} from slot {2}", _self, slots.Ballot, slots.Decided + 1);
         _context.Observer.Led(_self, "", slots.Ballot);

@@ -46,7 +46,7 @@ internal sealed class ReaderActor : RoleActor
         _reads = new RoleCounter(PaxosMetrics.Reads, context.Self);
         _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
         _refusedCommands = new RoleCounter(PaxosMetrics.RefusedCommands, context.Self);
-        _nearest = new NearestQuorum<long>(context.Quorums.IsPhase1Quorum, Context.System.Scheduler);
+        _nearest = new NearestQuorum<long>(context.Quorums.IsPhase1Quorum, Context.System.Clock());
         _flusher = new Flusher(this, Self);
         _rounds = new RoundTable(context, this, PaxosRoles.Reader, options.RetransmitInterval, options.ReadPatience);
     }

@@ -39,7 +39,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
     {
         (_outer, _options, _number, _replicas, _deference) = (outer, options, plan.Number, plan.Replicas, plan.Deference);
         _isMember = _replicas.Contains(outer.Self);
-        _held = new HeldRequests<(Batch, ReadMode)>(this, Context.System.Scheduler);
+        _held = new HeldRequests<(Batch, ReadMode)>(this, Context.System.Clock());
         _nonMembers = [.. outer.Members.Where(member => !_replicas.Contains(member))];
         _links = new GroupLinks(_number, outer.Self, _replicas, outer.Links);
         var log = plan.Log;

@@ -83,7 +83,7 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
         _election = new Election(this, context, options, SDPaxosProtocol.Log, Context);
         _handover = new LeaderHandover(this, context, SDPaxosProtocol.Log, Context);
         _log = LogKeeper.Open(context, LogOptions.Create(context.Settings, SDPaxosProtocol.Log));
-        var clock = Context.System.Scheduler;
+        var clock = Context.System.Clock();
         var hasWitnesses = context.Members.Length == Witness.Members && !context.Epoch.IsJoint;
         _owner = new CommandOwner(context, options, _log, _flusher, clock, hasWitnesses, _resent, OnCommand);
         _voter = new Voter(context, options, _log, _owner, clock, hasWitnesses);

@@ -46,7 +46,7 @@ internal sealed class Election(
 
     private readonly int _index = context.Quorums.IndexOf(context.Self);
     private readonly Random _random = context.Random(roles.Proposer!);
-    private readonly IScheduler _clock = actor.System.Scheduler;
+    private readonly ITimeProvider _clock = actor.System.Clock();
     private readonly ILoggingAdapter _logger = actor.GetLogger();
     private Ballot _highest;
     private Ballot _ballot;

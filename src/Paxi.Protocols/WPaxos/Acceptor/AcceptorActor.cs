@@ -46,7 +46,7 @@ internal sealed class AcceptorActor : RoleActor
     public AcceptorActor(ReplicaContext context, WPaxosOptions options)
     {
         _context = context;
-        var (clock, log) = (Context.System.Scheduler, Context.GetLogger());
+        var (clock, log) = (Context.System.Clock(), Context.GetLogger());
         var retained = RetainedTables.Find<RetainedAcceptor>(context);
         _table = retained?.Table ?? new AcceptorTable();
         _rounds = retained?.Rounds ?? [];

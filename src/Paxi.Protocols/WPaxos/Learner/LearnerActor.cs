@@ -74,7 +74,7 @@ internal sealed class LearnerActor : RoleActor
     public LearnerActor(ReplicaContext context, WPaxosOptions options)
     {
         _context = context;
-        var clock = Context.System.Scheduler;
+        var clock = Context.System.Clock();
 
         // The previous epoch's learner may have left its tables in memory. Otherwise they are empty until PreStart.
         var retained = RetainedTables.Find<RetainedLearner>(context);

@@ -184,7 +184,7 @@ internal sealed class SyncActor : RoleActor
             if (_sessions[member] is null)
             {
                 _sessions[member] = new SyncSession(
-                    _context, _options, Context.System.Scheduler, _context.Members[member], member, _round);
+                    _context, _options, Context.System.Clock(), _context.Members[member], member, _round);
                 _sessions[member]!.Repeat();
             }
         }

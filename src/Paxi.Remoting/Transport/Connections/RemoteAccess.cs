@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
@@ -48,7 +49,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// Which replica a standalone client recently failed to reach, and why. Null if it has been reached since.
     /// </summary>
     public string? Unreached =>
-        IsClientAlone && _unreached is { } failure && system.Scheduler.MonotonicClock - failure.At < Recent
+        IsClientAlone && _unreached is { } failure && system.Clock().MonotonicClock - failure.At < Recent
             ? failure.Line
             : null;
 
@@ -91,13 +92,13 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// <inheritdoc cref="SessionThrottle.Admits"/>
     public bool AdmitsSession(Caller caller, ulong session) => !caller.HasKeyGrants
         || ((_assignsSessions || session <= SessionThrottle.Ceiling(system.Scheduler.Now))
-            && _sessions.GetOrAdd(caller.Name, static _ => new()).Admits(session, system.Scheduler.MonotonicClock));
+            && _sessions.GetOrAdd(caller.Name, static _ => new()).Admits(session, system.Clock().MonotonicClock));
 
     /// <param name="fault">Why the attempt failed, or null if it succeeded.</param>
     public void NoteDialled(Address peer, string? fault) => _unreached = fault is not null
         ? new Failure(
             peer,
-            system.Scheduler.MonotonicClock,
+            system.Clock().MonotonicClock,
             FormattableString.Invariant($"{peer.Host}:{peer.Port} cannot be reached: {fault}"))
         : _unreached is { } other && other.Peer != peer ? other : null;
 

@@ -6,6 +6,7 @@ using Akka.Dispatch;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using Paxi.Actors;
 using Paxi.Actors.Remoting;
 using Paxi.Core.Status;
 using Paxi.Remoting.Messages;
@@ -427,7 +428,7 @@ internal sealed partial class SocketConnection : AssociationHandle
             }
         }
 
-        if (Handoffs is { Peer: var peer } && _arrivals.OnRead(endsInFrame: !_frames.IsEmpty, _system.Scheduler))
+        if (Handoffs is { Peer: var peer } && _arrivals.OnRead(endsInFrame: !_frames.IsEmpty, _system.Clock()))
         {
             _system.EventStream.Publish(new ConnectionSaturated(peer));
         }

@@ -56,7 +56,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+    public TimeSpan Now => Context.System.Clock().MonotonicClock;
 
     public Queue<(OwnedRequest Request, TimeSpan Since)> Waiting { get; } = new();
 

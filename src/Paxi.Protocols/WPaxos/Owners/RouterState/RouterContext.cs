@@ -14,14 +14,14 @@ namespace Paxi.Protocols.WPaxos.Owners.RouterState;
 /// <summary>The state and services that the components of a <see cref="RouterActor"/> share.</summary>
 internal sealed class RouterContext
 {
-    private readonly IScheduler _clock;
+    private readonly ITimeProvider _clock;
     private readonly IWithTimers _timers;
     private readonly KeyQuorums _keys;
 
     public RouterContext(ReplicaContext replica, WPaxosOptions options, IActorContext actor, IWithTimers timers)
     {
         (Replica, Options, Actor) = (replica, options, actor.Self);
-        (_clock, _timers) = (actor.System.Scheduler, timers);
+        (_clock, _timers) = (actor.System.Clock(), timers);
         _keys = replica.KeyQuorums;
         Neighbours = new Neighbours(replica.Self, _keys, options.ElectionTimeout, options.IsThrifty);
         Demand = options is { IsAdaptive: true, Policy: Policies.StealPolicies.Share }
