@@ -6,6 +6,7 @@ using Paxi.Actors.Clients;
 using Paxi.Client.Api;
 using Paxi.Client.KeyLocks;
 using Paxi.Client.WatchesAndLeases;
+using Paxi.Shared;
 
 namespace Paxi.Coordination;
 
@@ -42,6 +43,7 @@ public sealed class PaxiLease : Lease
     {
         ArgumentNullException.ThrowIfNull(settings);
         ArgumentNullException.ThrowIfNull(system);
+        CheckKeys(settings.LeaseConfig, system.Settings.Config);
         Check("heartbeat-timeout", settings.TimeoutSettings.HeartbeatTimeout);
         Check("heartbeat-interval", settings.TimeoutSettings.HeartbeatInterval);
         Check("lease-operation-timeout", settings.TimeoutSettings.OperationTimeout);
@@ -100,6 +102,16 @@ public sealed class PaxiLease : Lease
         _tenure?.Lose(new LeaseException($"lease {Settings.LeaseName} is lost: its actor system has terminated"));
         return Task.FromResult(true);
     });
+
+    private static void CheckKeys(Config section, Config whole)
+    {
+        // Akka adds this section to that of every lease. It has the timeouts, and the sections of other leases.
+        const string Inherited = "akka.coordination.lease";
+        var reference = ConfigurationFactory.ParseString("client {}, prefix = \"\"")
+            .SafeWithFallback(whole.GetConfig(Inherited))
+            .WithFallback(LeaseProvider.DefaultConfig().GetConfig(Inherited));
+        KnownKeys.Check(section, reference, nameof(PaxiLease));
+    }
 
     private static void Check(string key, TimeSpan time)
     {

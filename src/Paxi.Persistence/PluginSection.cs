@@ -1,8 +1,6 @@
 using System.Text;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Akka.Event;
 using Paxi.Actors.Hosting;
 using Paxi.Shared;
 
@@ -13,16 +11,9 @@ internal static class PluginSection
 {
     private const string Path = PaxiPersistenceOptions.JournalPluginId;
 
-    private static readonly string[] SharedKeys = ["client", "prefix"];
-
-    /// <exception cref="ConfigurationException">A value is missing or invalid, or the plugins differ.</exception>
+    /// <exception cref="ConfigurationException">A value is missing or invalid.</exception>
     public static PaxiPersistenceOptions Read(Config config)
     {
-        foreach (var (key, value) in config.Root.GetObject().Items)
-        {
-            RequireSharedValues(config, key, value);
-        }
-
         var connection = ReadConnection(config);
         return ReadPrefix(config) is { } prefix
             ? new PaxiPersistenceOptions { Connection = connection, Prefix = prefix }
@@ -30,17 +21,29 @@ internal static class PluginSection
     }
 
     /// <summary>
-    /// Warns of keys beside <c>WithPaxiPersistence</c>. They must stay without effect, because the application may
-    /// already have stored its events where the options say.
+    /// Refuses keys that contradict <c>WithPaxiPersistence</c>. Ignoring them could mix the events of two applications,
+    /// and applying them could hide the events that are stored where the options say.
     /// </summary>
-    public static void WarnIfSet(ActorSystem system)
+    /// <exception cref="ConfigurationException">The section has a client, or another prefix.</exception>
+    public static void RequireNoConflict(Config config, PaxiPersistenceOptions options)
     {
-        foreach (var key in SharedKeys.Where(key => Find(system.Settings.Config, key) is not null))
+        if (Find(config, "client") is not null)
         {
-            Logging.GetLogger(system, "Paxi.Persistence").Warning(
-                "{0}.{1} is ignored, because the options of WithPaxiPersistence apply. Remove it.", Path, key);
+            throw Conflict("client", nameof(options.Connection));
         }
+
+        if (ReadPrefix(config) is { } prefix && prefix != options.Prefix)
+        {
+            throw Conflict("prefix", nameof(options.Prefix));
+        }
+
+        static ConfigurationException Conflict(string key, string option) => new(
+            $"{Path}.{key} cannot be used with WithPaxiPersistence, whose options decide where events are stored. "
+            + $"Remove it to keep the stored events, or move it to PaxiPersistenceOptions.{option}.");
     }
+
+    public static HoconValue? Find(Config config, string key) =>
+        config.HasPath($"{Path}.{key}") ? config.GetValue($"{Path}.{key}") : null;
 
     private static PaxiConnectionOptions ReadConnection(Config config) => Find(config, "client") switch
     {
@@ -59,33 +62,4 @@ internal static class PluginSection
         _ => throw new ConfigurationException(
             $"{Path}.prefix must be a string of at most {SafeName.MaxPrefixBytes} bytes of UTF-8."),
     };
-
-    /// <summary>
-    /// A plugin with its own value would store its data elsewhere than its section says. Akka allows a plugin's section
-    /// at any path, so the whole configuration is searched.
-    /// </summary>
-    private static void RequireSharedValues(Config config, string path, HoconValue section)
-    {
-        if (!section.IsObject())
-        {
-            return;
-        }
-
-        var items = section.GetObject().Items;
-        var isPlugin = items.TryGetValue("class", out var type) && type.IsString()
-            && type.GetString()?.StartsWith("Paxi.Persistence.", StringComparison.Ordinal) == true;
-        foreach (var (key, value) in items)
-        {
-            if (isPlugin && SharedKeys.Contains(key) && value.ToString() != Find(config, key)?.ToString())
-            {
-                throw new ConfigurationException($"{path} has its own {key}, but all plugins of Paxi.Persistence "
-                    + $"in an actor system share one. Set it only in {Path}.");
-            }
-
-            RequireSharedValues(config, $"{path}.{key}", value);
-        }
-    }
-
-    private static HoconValue? Find(Config config, string key) =>
-        config.HasPath($"{Path}.{key}") ? config.GetValue($"{Path}.{key}") : null;
 }

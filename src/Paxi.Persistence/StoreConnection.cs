@@ -29,10 +29,11 @@ internal sealed class StoreConnection : IExtension
     private StoreConnection(ActorSystem system)
     {
         _system = system;
+        PluginKeys.Check(system.Settings.Config);
         if (system.Settings.Setup.Get<Settings>() is { HasValue: true } given)
         {
             _options = given.Value.Options;
-            PluginSection.WarnIfSet(system);
+            PluginSection.RequireNoConflict(system.Settings.Config, _options);
         }
         else
         {

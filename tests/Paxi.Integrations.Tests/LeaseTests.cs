@@ -275,6 +275,8 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
 
     [Theory]
     [InlineData("", "client.replicas or client.file")]
+    [InlineData("key-prefix = shop/", "key-prefix is not a known setting")]
+    [InlineData("heartbeat-timeot = 20s", "did you mean heartbeat-timeout?")]
     [InlineData("client.replica = x", "client.replica is not a known setting")]
     [InlineData("client.replicas = x", "must be a section")]
     [InlineData("client.replicas { 1.1 = x }", "needs quotes")]
@@ -286,6 +288,14 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     {
         var fault = Assert.ThrowsAny<Exception>(() => LeaseProvider.Get(Start(null, section)).GetLease(_name, "lease", "ann"));
         Assert.Contains(expected, Assert.IsType<ConfigurationException>(fault.InnerException).Message);
+    }
+
+    [Fact]
+    public void TheSectionsOfOtherLeasesAreNotUnknownKeys()
+    {
+        var system = Start(replica.Client);
+        system.Settings.InjectTopLevelFallback("akka.coordination.lease.kubernetes.namespace = shop");
+        Assert.False(LeaseProvider.Get(system).GetLease(_name, "lease", "ann").CheckLease());
     }
 
     [Fact]

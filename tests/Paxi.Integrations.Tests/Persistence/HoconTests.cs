@@ -57,18 +57,40 @@ public sealed class HoconTests(PluginFixture fixture) : IAsyncLifetime
         fixture.App.System.Settings.Config.GetString(key),
         Create($"{Journal}.{Client}").Settings.Config.GetString(key, "missing"));
 
-    [Fact]
-    public async Task HoconDoesNotMoveTheJournalOfAnApplicationWithHosting()
+    [Theory]
+    [InlineData($"{Journal}.prefix = \"other/\"", "prefix cannot be used with WithPaxiPersistence")]
+    [InlineData($"{Journal}.client.token = x", "client cannot be used with WithPaxiPersistence")]
+    [InlineData($"{Snapshots}.prefix = y", "has its own prefix")]
+    [InlineData($"{Journal}.key-prefix = y", "key-prefix is not a known setting")]
+    public async Task HoconThatHostingWouldIgnoreStopsTheHost(string settings, string expected)
     {
-        await using var app = await Application.StartAsync(akka => akka
-            .AddHocon($"{Journal} {{ prefix = \"unused/\", client = x }}\n{Snapshots}.prefix = y", HoconAddMode.Prepend)
-            .WithPaxiPersistence(new PaxiPersistenceOptions { Client = fixture.Store }));
-        await (await app.RecoverAsync("mixed")).PersistAsync("a");
-        Assert.NotNull(await fixture.Store.GetEntryAsync("akka/persistence/mixed/highest"));
+        var fault = await Assert.ThrowsAsync<ConfigurationException>(() => Application.StartAsync(akka => akka
+            .AddHocon(settings, HoconAddMode.Prepend)
+            .WithPaxiPersistence(new PaxiPersistenceOptions { Client = fixture.Store })));
+        Assert.Contains(expected, fault.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void TheKeysOfAkkaAreAccepted() => Create($$"""
+        {{Journal}} {
+          {{Client}}
+          recovery-event-timeout = 1m, replay-filter.window-size = 10, circuit-breaker.max-failures = 5
+          serializer = json, auto-initialize = on, supervisor-strategy = "Akka.Actor.DefaultSupervisorStrategy"
+          event-adapters.any = "Shop.Adapter, Shop", event-adapter-bindings { "Shop.Event, Shop" = any }
+        }
+        {{Snapshots}} { snapshot-is-optional = true, plugin-dispatcher = akka.actor.default-dispatcher }
+        {{PaxiReadJournal.Identifier}} { refresh-interval = 1s, max-buffer-size = 100, write-plugin = "" }
+        akka.persistence.journal.other { class = "Other.Journal, Other", key-prefix = x }
+        """);
+
     [Theory]
-    [InlineData("journal.paxi.connection-string = x", $"Set {Journal}.client.connection-string")]
+    [InlineData("journal.paxi.prefix = x", $"Set {Journal}.client.connection-string")]
+    [InlineData("journal.paxi.connection-string = x", "connection-string is not a known setting")]
+    [InlineData("journal.paxi { client.token = x, key-prefix = b }", "key-prefix is not a known setting")]
+    [InlineData("journal.paxi { client.token = x, circuit-breaker.max-failure = 1 }", "did you mean max-failures?")]
+    [InlineData("journal.paxi.client.token = x, snapshot-store.paxi.prefx = b", "did you mean prefix?")]
+    [InlineData("journal.paxi.client.token = x, query.journal.paxi.keys = b", "keys is not a known setting")]
+    [InlineData("journal.b { class = \"Paxi.Persistence.PaxiJournal, Paxi.Persistence\", p = b }", "p is not a known")]
     [InlineData("journal.paxi.client = x", $"{Journal}.client must be a section")]
     [InlineData("journal.paxi { client.tokn = x }", "client.tokn is not a known setting")]
     [InlineData("journal.paxi { client.token = x, prefix = [a] }", $"{Journal}.prefix must be a string")]
