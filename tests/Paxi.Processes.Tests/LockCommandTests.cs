@@ -149,6 +149,30 @@ public sealed class LockCommandTests(LockCommandTests.Replica replica) : IClassF
         Assert.Equal((128 + 9, ""), await RunAsync(script));
     }
 
+    [LinuxTheory]
+    [InlineData("exec sleep 120")]
+    [InlineData("(setsid env -i sleep 120 &); sleep 120")]
+    public async Task A_suspended_holder_leaves_no_descendant_running_beside_the_next_holder(string job)
+    {
+        // The descendants of the first command hold the lock of a file, which the second command tries to take.
+        var script = $"""
+            cat >job <<'END'
+            exec 9>file; flock 9; kill -STOP $PPID; touch suspended
+            {job}
+            END
+            "$@" --ttl 5 -- sh job & holder=$!
+            until [ -e suspended ]; do sleep 0.05; done
+            "$@" -- flock -n file echo alone
+            kill -CONT $holder
+            wait $holder
+            """;
+        Assert.Equal((3, "alone"), await RunAsync(script));
+    }
+
+    [LinuxFact]
+    public async Task A_command_outlasts_the_time_to_live_while_its_lock_is_renewed() =>
+        Assert.Equal((0, "finished"), await RunAsync("\"$@\" --ttl 5 -- sh -c 'sleep 6; echo finished'"));
+
     [LinuxFact]
     public async Task A_killed_holder_leaves_the_rest_of_its_process_group_running() => Assert.Equal(
         (0, "survived"),

@@ -22,6 +22,8 @@ internal sealed class HeldKeyLock(KeyLockClient locks, LockTenure tenure, HeldLe
 
     public CancellationToken LostUnreleased => lease.LostUnreleased;
 
+    public TimeSpan TimeLeft => lease.TimeLeft;
+
     public Condition IsHeld => tenure.IsHeld;
 
     public async Task ProclaimAsync(string value, CancellationToken cancellation = default)

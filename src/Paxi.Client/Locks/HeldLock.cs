@@ -27,6 +27,8 @@ internal sealed class HeldLock : IClientLock
 
     public CancellationToken LostUnreleased => _lease.LostUnreleased;
 
+    public TimeSpan TimeLeft => _lease.TimeLeft;
+
     public Condition IsHeld => Condition.CreatedAt(Key, Fence);
 
     /// <summary>

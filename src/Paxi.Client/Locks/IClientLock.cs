@@ -9,6 +9,9 @@ internal interface IClientLock : ILeadership
     /// <inheritdoc cref="HeldLease.LostUnreleased"/>
     CancellationToken LostUnreleased { get; }
 
+    /// <inheritdoc cref="HeldLease.TimeLeft"/>
+    TimeSpan TimeLeft { get; }
+
     /// <summary>Reports the lock as lost and stops renewing it. Disposing of it then releases it at once.</summary>
     void Lose();
 

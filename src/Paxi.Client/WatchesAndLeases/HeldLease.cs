@@ -33,6 +33,9 @@ internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive,
 
     public long LostAt => Volatile.Read(ref _lostAt);
 
+    /// <summary>The time until the lease counts as lost, unless it is renewed. It can be negative.</summary>
+    public TimeSpan TimeLeft => TimeSpan.FromTicks(LostAt - store.Now);
+
     /// <summary>When the <see cref="LeaseRenewer"/> processes it next.</summary>
     public long DueAt { get; set; }
 

@@ -8,6 +8,15 @@ internal interface IRunningCommand : IDisposable
     /// <summary>Completes with the command's exit status when all tracked processes have ended.</summary>
     Task<int> Ended { get; }
 
+    /// <summary>
+    /// Whether the deadline has passed without being moved. The processes may then have been killed, even while this
+    /// process was suspended. Always false without a <see cref="CommandWatchdog"/>.
+    /// </summary>
+    bool IsOverdue { get; }
+
+    /// <param name="deadline">In ticks of the machine's clock.</param>
+    void MoveDeadline(long deadline);
+
     /// <summary>Forwards a signal that this process has received.</summary>
     void Forward(PosixSignal signal);
 

@@ -35,14 +35,14 @@ internal static unsafe partial class Libc
     /// Starts a program with no signal blocked and default signal handling. SIGHUP, SIGINT and SIGQUIT stay ignored if
     /// they were when this process started, as under <c>nohup</c>.
     /// </summary>
-    /// <param name="redirection">A file descriptor of this process, and the one that it replaces in the child.</param>
+    /// <param name="redirections">File descriptors of this process, and those that they replace in the child.</param>
     /// <param name="startsGroup">Whether the child gets a new process group.</param>
     /// <returns>0, or the error number.</returns>
     public static int Spawn(
         string file,
         string[] arguments,
         string[] environment,
-        (int From, int To)? redirection,
+        (int From, int To)[] redirections,
         out int id,
         bool startsGroup = false)
     {
@@ -63,7 +63,12 @@ internal static unsafe partial class Libc
 
         _ = SetDefaults(attributes, signals);
         id = 0;
-        var error = redirection is var (source, target) ? AddDuplicate(actions, source, target) : 0;
+        var error = 0;
+        for (var index = 0; index < redirections.Length && error == 0; index++)
+        {
+            error = AddDuplicate(actions, redirections[index].From, redirections[index].To);
+        }
+
         if (error == 0)
         {
             error = PosixSpawn(out id, file, actions, attributes, [.. arguments, null], [.. environment, null]);

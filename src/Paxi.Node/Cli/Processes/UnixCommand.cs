@@ -24,12 +24,15 @@ internal sealed class UnixCommand : IRunningCommand
     private readonly byte[] _childSignalAction;
     private readonly byte[]? _terminal;
     private readonly int _id;
+    private readonly DeadlineTimer? _deadline;
     private CommandWatchdog? _watchdog;
     private volatile bool _hasExited;
 
     /// <param name="resetsTerminal">Whether this process has changed the terminal, as its shell does.</param>
+    /// <param name="deadline">When the watchdog kills the command, in ticks of the machine's clock.</param>
     /// <exception cref="Win32Exception">It cannot be started.</exception>
-    public UnixCommand(string[] words, Dictionary<string, string> environment, bool outputToError, bool resetsTerminal)
+    public UnixCommand(
+        string[] words, Dictionary<string, string> environment, bool outputToError, bool resetsTerminal, long deadline)
     {
         // The runtime's handler takes every exit status if this is process 1 or was started with SIGCHLD ignored.
         _childSignalAction = Libc.SetChildSignalAction(null);
@@ -43,13 +46,15 @@ internal sealed class UnixCommand : IRunningCommand
         {
             if (_tracksDescendants)
             {
-                _watchdog = CommandWatchdog.Start();
+                _unrelated = [.. ProcessTree.Descendants(_unrelated)];
+                _deadline = new DeadlineTimer(deadline);
+                _watchdog = CommandWatchdog.Start(_deadline, _unrelated);
                 if (_watchdog is { Marker: var marker })
                 {
                     environment = new(environment) { [marker.Key] = marker.Value };
+                    _unrelated.Add(_watchdog.Id);
                 }
 
-                _unrelated = [.. ProcessTree.Descendants(_unrelated)];
                 Libc.SetSubreaper(true);
             }
 
@@ -67,6 +72,10 @@ internal sealed class UnixCommand : IRunningCommand
     }
 
     public Task<int> Ended { get; }
+
+    public bool IsOverdue => _deadline?.HasExpired == true;
+
+    public void MoveDeadline(long deadline) => _deadline?.MoveTo(deadline);
 
     public void Forward(PosixSignal signal)
     {
@@ -112,6 +121,7 @@ internal sealed class UnixCommand : IRunningCommand
     public void Dispose()
     {
         DismissWatchdog();
+        _deadline?.Dispose();
         if (_tracksDescendants)
         {
             Libc.SetSubreaper(false);
@@ -128,15 +138,15 @@ internal sealed class UnixCommand : IRunningCommand
     /// <summary>Follows the rules of <c>execvp</c>.</summary>
     private static int Start(string[] words, string[] environment, bool outputToError)
     {
-        (int, int)? redirection = outputToError ? (2, 1) : null;
+        (int, int)[] redirections = outputToError ? [(2, 1)] : [];
         var error = Libc.NoSuchFile;
         foreach (var file in CommandPath.Candidates(words[0]))
         {
-            error = Libc.Spawn(file, words, environment, redirection, out var id);
+            error = Libc.Spawn(file, words, environment, redirections, out var id);
             if (error == Libc.NotExecutableFormat)
             {
                 // A script without a "#!" line.
-                error = Libc.Spawn("/bin/sh", ["sh", "--", file, .. words[1..]], environment, redirection, out id);
+                error = Libc.Spawn("/bin/sh", ["sh", "--", file, .. words[1..]], environment, redirections, out id);
             }
 
             if (error == 0)

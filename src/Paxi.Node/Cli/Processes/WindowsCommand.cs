@@ -31,6 +31,13 @@ internal sealed class WindowsCommand : IRunningCommand
 
     public Task<int> Ended { get; }
 
+    public bool IsOverdue => false;
+
+    public void MoveDeadline(long deadline)
+    {
+        // There is no watchdog.
+    }
+
     public void Forward(PosixSignal signal)
     {
         // The console sends its events to all attached processes.

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Client.Locks;
 using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli.Store;
@@ -33,7 +34,7 @@ internal static class LockSubcommand
                 "The command gets the environment variable PAXI_LOCK_KEY, and the fencing token PAXI_LOCK_FENCE, "
                 + "which is greater than that of every earlier holder.",
                 "On Linux, the lock is held until the command and all its descendants have ended. If paxi lock is "
-                + "killed, so are they.",
+                + "killed, or is suspended until the lock is lost, they are killed.",
                 "Signals are forwarded to the command, or to its descendants after it has exited. If the lock is lost, "
                 + "all of them are killed.",
                 "Without a command, paxi lock prints the fencing token and the key, and holds the lock until Ctrl-C.",
@@ -117,7 +118,7 @@ internal static class LockSubcommand
 
     private static async Task<int> RunAsync(StoreCall call, IHeldLock held, LockedCommand command, string[] words)
     {
-        if (await command.RunAsync(words, held, keepsOutput: call.IsJson) is not { } status)
+        if (await command.RunAsync(words, (IClientLock)held, keepsOutput: call.IsJson) is not { } status)
         {
             return Lost(call, held, "lost, and the command was killed");
         }

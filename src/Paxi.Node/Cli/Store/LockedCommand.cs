@@ -1,9 +1,10 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Paxi.Actors.Store;
+using Paxi.Client.Locks;
 using Paxi.Node.Cli.Processes;
 using Paxi.Node.Common;
+using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Node.Cli.Store;
 
@@ -21,7 +22,7 @@ namespace Paxi.Node.Cli.Store;
 /// <para>
 /// Descendants include orphans and processes in a new session. A child that this process had before an exec does not
 /// count, but an orphan that it creates while the command runs does. A process that cannot be killed is awaited.
-/// If this process dies, <see cref="CommandWatchdog"/> kills the command and its descendants.
+/// If this process dies, or is suspended until the lock is lost, <see cref="CommandWatchdog"/> kills them all.
 /// </para>
 /// <para>
 /// The command may handle a forwarded signal and let its children finish. If it dies of that signal, or ends in any way
@@ -37,6 +38,9 @@ namespace Paxi.Node.Cli.Store;
 /// </remarks>
 internal sealed class LockedCommand : IDisposable
 {
+    private const long MinCheckTicks = 10 * TimeSpan.TicksPerMillisecond;
+    private const long MaxCheckTicks = TimeSpan.TicksPerMinute;
+
     private static readonly TimeSpan KillInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _gate = new();
@@ -68,14 +72,21 @@ internal sealed class LockedCommand : IDisposable
     /// </param>
     /// <returns>Its exit status; null when the lock was lost before it and its descendants had ended.</returns>
     /// <exception cref="UsageException">It cannot be started.</exception>
-    public async Task<int?> RunAsync(string[] words, IHeldLock held, bool keepsOutput)
+    public async Task<int?> RunAsync(string[] words, IClientLock held, bool keepsOutput)
     {
         using var child = Start(words, held, keepsOutput);
         try
         {
             Task ended = child.Ended;
-            await ended.WaitAsync(held.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!held.Lost.IsCancellationRequested)
+            while (!ended.IsCompleted && !IsLost())
+            {
+                // The checks get more frequent near the deadline, so that a late renewal still moves it.
+                var interval = TimeSpan.FromTicks(Math.Clamp(held.TimeLeft.Ticks / 8, MinCheckTicks, MaxCheckTicks));
+                await ended.WaitAsync(interval, held.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                child.MoveDeadline(DeadlineOf(held));
+            }
+
+            if (!IsLost())
             {
                 return await child.Ended;
             }
@@ -96,6 +107,8 @@ internal sealed class LockedCommand : IDisposable
                 _child = null;
             }
         }
+
+        bool IsLost() => held.Lost.IsCancellationRequested || child.IsOverdue;
     }
 
     public void Dispose()
@@ -108,7 +121,10 @@ internal sealed class LockedCommand : IDisposable
         }
     }
 
-    private IRunningCommand Start(string[] words, IHeldLock held, bool keepsOutput)
+    /// <summary>The clock is read first, so a pause in between can only make the deadline earlier.</summary>
+    private static long DeadlineOf(IClientLock held) => MachineClock.Ticks + held.TimeLeft.Ticks;
+
+    private IRunningCommand Start(string[] words, IClientLock held, bool keepsOutput)
     {
         var environment = InheritedState.Variables();
         environment["PAXI_LOCK_FENCE"] = held.Fence.ToString(CultureInfo.InvariantCulture);
@@ -120,7 +136,7 @@ internal sealed class LockedCommand : IDisposable
             {
                 return _child = OperatingSystem.IsWindows()
                     ? new WindowsCommand(words, environment, keepsOutput)
-                    : new UnixCommand(words, environment, keepsOutput, resetsTerminal: _isInShell);
+                    : new UnixCommand(words, environment, keepsOutput, resetsTerminal: _isInShell, DeadlineOf(held));
             }
             catch (Win32Exception fault)
             {
