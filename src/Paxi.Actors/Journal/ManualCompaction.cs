@@ -3,7 +3,7 @@ using RocksDbSharp;
 namespace Paxi.Actors.Journal;
 
 /// <summary>Rewrites a database without its deleted records, on a thread of its own, while writes go on.</summary>
-internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge) : IDisposable
+internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge, JournalWriter writer) : IDisposable
 {
     /// <summary>RocksDB's <c>BottommostLevelCompaction::kForceOptimized</c>.</summary>
     private const byte RewritesLastLevel = 3;
@@ -22,9 +22,10 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge) : IDis
     private readonly Lock _running = new();
     private volatile bool _isClosed;
 
+    /// <param name="erases">Whether to rewrite all files with deleted values, even if that frees no space.</param>
     /// <param name="done">Gets the error, or null.</param>
-    public void Start(Action<string?> done) =>
-        new Thread(() => done(Run())) { Name = "journal compaction", IsBackground = true }.Start();
+    public void Start(bool erases, Action<string?> done) =>
+        new Thread(() => done(Run(erases))) { Name = "journal compaction", IsBackground = true }.Start();
 
     /// <summary>Cancels a running compaction, and waits until it no longer uses the database.</summary>
     public void Dispose()
@@ -35,7 +36,7 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge) : IDis
         _running.Exit();
     }
 
-    private string? Run()
+    private string? Run(bool erases)
     {
         lock (_running)
         {
@@ -46,6 +47,11 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge) : IDis
 
             var errors = database.Number("rocksdb.background-errors");
             var lacking = CompactWhatFits();
+            if (erases && lacking == 0 && !_isClosed)
+            {
+                lacking = EraseBlobs();
+            }
+
             gauge.Measure();
             if (_isClosed)
             {
@@ -57,9 +63,12 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge) : IDis
                 return DiskSpace.Lacks(lacking, "a compaction");
             }
 
-            return database.Number("rocksdb.background-errors") > errors
-                ? "RocksDB could not rewrite its tables; check the disk's free space"
-                : null;
+            if (database.Number("rocksdb.background-errors") > errors)
+            {
+                return "RocksDB could not rewrite its tables; check the disk's free space";
+            }
+
+            return erases ? EraseLogs() : null;
         }
     }
 
@@ -102,6 +111,60 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge) : IDis
         }
 
         return 0;
+    }
+
+    /// <summary>Moves the live values out of blob files with garbage. Returns the lacking bytes, or else 0.</summary>
+    private long EraseBlobs()
+    {
+        var (all, garbage) = database.BlobBytes();
+        if (garbage == 0)
+        {
+            return 0;
+        }
+
+        if (gauge.Measure() is { } space && all - garbage + space.TableBytes > space.RoomForWrites)
+        {
+            return all - garbage + space.TableBytes - space.RoomForWrites;
+        }
+
+        gauge.RunWith(all - garbage, () => Compact(MovesBlobs));
+        return 0;
+    }
+
+    /// <summary>
+    /// A recycled write-ahead log keeps its old content until RocksDB has used it again and truncated it. So each one
+    /// gets a commit that changes nothing, and a flush that closes it. Returns the error, or null.
+    /// </summary>
+    private string? EraseLogs()
+    {
+        var native = Native.Instance;
+        var options = native.rocksdb_flushoptions_create();
+        try
+        {
+            // Two more logs are in use while a flush runs.
+            for (var log = 0; log < RocksDbTuning.RecycledLogs + 2; log++)
+            {
+                JournalException? fault = null;
+                writer.Add([JournalWrite.DeleteRange(table: 0, default, default)], result => fault = result);
+                writer.Flush();
+                if (fault is not null)
+                {
+                    return fault.Message;
+                }
+
+                native.rocksdb_flush(database.Handle, options);
+            }
+
+            return null;
+        }
+        catch (RocksDbSharpException cause)
+        {
+            return $"RocksDB could not flush its log: {JournalDirectory.OneLine(cause.Message)}";
+        }
+        finally
+        {
+            native.rocksdb_flushoptions_destroy(options);
+        }
     }
 
     /// <param name="share">The oldest fraction of the blob files, to which the policy applies.</param>

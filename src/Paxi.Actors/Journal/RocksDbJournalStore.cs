@@ -80,8 +80,8 @@ public sealed class RocksDbJournalStore : IJournalStore, IMeasuredStore
 
         _gauge = new DiskGauge(_directory.Database, _database, _limit);
         _blobs = new BlobCollection(_database, isOn: !isTight);
-        _compaction = new ManualCompaction(_database, _gauge);
         _writer = new JournalWriter($"journal {identity.Replica}", WriteAndSync, SyncMark);
+        _compaction = new ManualCompaction(_database, _gauge, _writer);
         try
         {
             // The settings must match the stored ones, except for grid quorums that placement rules have replaced.
@@ -163,7 +163,7 @@ public sealed class RocksDbJournalStore : IJournalStore, IMeasuredStore
     }
 
     /// <inheritdoc cref="ManualCompaction.Start"/>
-    internal void Compact(Action<string?> done) => _compaction.Start(done);
+    internal void Compact(bool erases, Action<string?> done) => _compaction.Start(erases, done);
 
     /// <summary>The bytes of the files that hold records; 0 if they cannot be listed.</summary>
     internal long DiskBytes()

@@ -11,10 +11,10 @@ internal static class RocksDbTuning
 {
     public const ulong WriteBufferSize = 16 * Mebibyte;
     public const ulong BlobFileSize = 16 * Mebibyte;
+    public const int RecycledLogs = 3;
 
     private const ulong Mebibyte = 1024 * 1024;
     private const int WriteBuffers = 2;
-    private const ulong RecycledLogs = 3;
     private const ulong BlockCacheSize = 8 * Mebibyte;
     private const int OpenFiles = 64;
     private const ulong MinBlobBytes = 4 * 1024;

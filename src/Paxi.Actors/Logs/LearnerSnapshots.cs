@@ -26,7 +26,7 @@ internal sealed class LearnerSnapshots : IDisposable
     private bool _reportedUnavailable;
 
     /// <summary>The pending checkpoint request, with the slot to cover. A later request replaces it.</summary>
-    private (IActorRef Sender, long Slot)? _request;
+    private (IActorRef Sender, long Slot, bool Erases)? _request;
 
     public LearnerSnapshots(
         ReplicaContext context, LogOptions options, IRoleHost host, AppliedState applied, IDivergenceRepair repair)
@@ -123,9 +123,9 @@ internal sealed class LearnerSnapshots : IDisposable
     }
 
     /// <summary>Answers a <see cref="CheckpointRequest"/> when the current state is durable.</summary>
-    public void OnRequest(IActorRef sender)
+    public void OnRequest(IActorRef sender, bool erases)
     {
-        _request = (sender, _applied.Slot);
+        _request = (sender, _applied.Slot, erases);
         ServeRequest();
     }
 
@@ -182,13 +182,19 @@ internal sealed class LearnerSnapshots : IDisposable
 
     private void ServeRequest()
     {
-        if (_request is not var (_, slot) || Store.IsWriting)
+        if (_request is not var (_, slot, erases) || Store.IsWriting)
         {
             return;
         }
 
         if (Store.DurableSlot >= slot)
         {
+            if (erases)
+            {
+                var durable = new SnapshotDurable(Store.NeededFrom, Store.NeededFromBallot) { KeepsTail = false };
+                _host.Tell(_roles.Keeper, durable);
+            }
+
             AnswerRequest(new CheckpointRequest());
         }
         else if (_disk.FindShortage(_applied.EstimatedBytes) is { } shortage)

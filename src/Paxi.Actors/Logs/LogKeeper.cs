@@ -163,7 +163,7 @@ public sealed class LogKeeper : LogStore
                 _queries.AddUnexecutedKeys(query);
                 return true;
             case SnapshotDurable snapshot:
-                _truncator.OnSnapshotDurable(snapshot.Slot);
+                _truncator.OnSnapshotDurable(snapshot.Slot, snapshot.KeepsTail);
                 return true;
             case LogWanted wanted:
                 _feed.ResendAfter(wanted.Executed);

@@ -88,8 +88,8 @@ public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
                 keys.Executed = _parts.Executed;
                 _context.Role(_roles.Keeper).Forward(keys);
                 break;
-            case CheckpointRequest:
-                _parts.Snapshots.OnRequest(Sender);
+            case CheckpointRequest checkpoint:
+                _parts.Snapshots.OnRequest(Sender, checkpoint.Erases);
                 break;
             case LearnerSnapshots.RetryDue retry:
                 _parts.Snapshots.OnRetry(retry);

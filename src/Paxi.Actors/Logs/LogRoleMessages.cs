@@ -69,7 +69,11 @@ internal sealed record LearnedKept(long Bytes) : INoSerializationVerificationNee
 
 /// <summary>Learner → keeper: a durable snapshot covers this slot, so the log may be truncated up to it.</summary>
 /// <param name="Ballot">The ballot of the entry in that slot.</param>
-internal sealed record SnapshotDurable(long Slot, Ballot Ballot = default) : INoSerializationVerificationNeeded;
+internal sealed record SnapshotDurable(long Slot, Ballot Ballot = default) : INoSerializationVerificationNeeded
+{
+    /// <summary>Whether the log keeps some of the covered entries for lagging peers.</summary>
+    public bool KeepsTail { get; init; } = true;
+}
 
 /// <summary>
 /// Keeper → learner: a peer is fetching the log from this slot on. The snapshot that it has downloaded must be

@@ -13,10 +13,10 @@ internal sealed class LogTruncator(
     /// </summary>
     public long SnapshotSlot { get; private set; } = snapshotSlot;
 
-    public void OnSnapshotDurable(long slot)
+    public void OnSnapshotDurable(long slot, bool keepsTail)
     {
         // Some entries are retained for lagging peers, but only if all of them are known to be the decided ones.
-        var last = log.Decided < slot ? slot : log.Retain(slot, options.RetainSlots, options.RetainBytes);
+        var last = keepsTail && log.Decided >= slot ? log.Retain(slot, options.RetainSlots, options.RetainBytes) : slot;
         if (last > log.Truncated)
         {
             log.DropTo(last);

@@ -159,8 +159,8 @@ internal sealed class AdminRequests(
             case CompactJournal:
                 actor.Sender.Tell(new JournalCompacted(null));
                 break;
-            case JournalCompactor.SaveState when phase.RunningRoles is { } roles:
-                var checkpoint = new CheckpointRequest { Compacts = true };
+            case JournalCompactor.SaveState save when phase.RunningRoles is { } roles:
+                var checkpoint = new CheckpointRequest { Compacts = true, Erases = save.Erases };
                 ForwardOrAnswer(roles, checkpoint, start.Protocol.CheckpointRole ?? roles.LogLearner, checkpoint);
                 break;
             case JournalCompactor.Sync when phase is WithJournal { Journal: var journal }:

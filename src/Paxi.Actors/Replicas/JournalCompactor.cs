@@ -5,7 +5,10 @@ using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Asks a replica to shrink its journal now. It is answered with <see cref="JournalCompacted"/>.</summary>
+/// <summary>
+/// Asks a replica to shrink its journal now, and to erase deleted values from its files. It is answered with
+/// <see cref="JournalCompacted"/>.
+/// </summary>
 internal sealed record CompactJournal : INoSerializationVerificationNeeded;
 
 /// <param name="Error">Null if the journal was compacted, or is in memory.</param>
@@ -78,6 +81,9 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     public ITimerScheduler Timers { get; set; } = null!;
 
     private static TimeSpan Now => Context.System.Clock().MonotonicClock;
+
+    /// <summary>A requested run leaves no deleted value in the files. An automatic one only frees space.</summary>
+    private bool Erases => _served.Count > 0;
 
     private DiskSpace? Space => ((IMeasuredStore)store).Space;
 
@@ -168,14 +174,14 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     private void Save()
     {
         _step = Step.Saving;
-        Context.Parent.Tell(new RolesRequest(new SaveState()));
+        Context.Parent.Tell(new RolesRequest(new SaveState(Erases)));
     }
 
     private void Compact(string? saveError)
     {
         (_step, _saveError) = (Step.Compacting, saveError);
         var self = Self;
-        store.Compact(error => self.Tell(new JournalCompacted(error), ActorRefs.NoSender));
+        store.Compact(Erases, error => self.Tell(new JournalCompacted(error), ActorRefs.NoSender));
     }
 
     private void End(JournalCompacted result)
@@ -201,7 +207,7 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     }
 
     /// <summary>Asks the replica to store its state. It answers with a <see cref="CheckpointRequest"/>.</summary>
-    internal sealed record SaveState : INoSerializationVerificationNeeded;
+    internal sealed record SaveState(bool Erases) : INoSerializationVerificationNeeded;
 
     /// <summary>Asks the replica to sync its journal, which answers with <see cref="Persisted"/>.</summary>
     internal sealed record Sync : INoSerializationVerificationNeeded;

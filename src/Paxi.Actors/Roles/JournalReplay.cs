@@ -132,4 +132,7 @@ public sealed record CheckpointRequest : Akka.Actor.INoSerializationVerification
 {
     /// <summary>Whether a compaction follows, so that the role should also delete every record that it can.</summary>
     public bool Compacts { get; init; }
+
+    /// <summary>Whether no deleted value may remain, so that the log keeps no entries for lagging peers.</summary>
+    internal bool Erases { get; init; }
 }

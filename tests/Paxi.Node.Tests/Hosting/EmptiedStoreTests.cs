@@ -14,6 +14,49 @@ public sealed class EmptiedStoreTests
     [ExtendedFact]
     public Task The_journal_of_raft_shrinks_too() => The_journal_shrinks_without_further_writes("raft");
 
+    /// <summary>The values are in the log, a snapshot and the write-ahead logs that RocksDB recycles.</summary>
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    public async Task A_requested_compaction_leaves_no_deleted_value_in_any_file(string algorithm)
+    {
+        await using var cluster = new TestCluster(1, $"algorithm = {algorithm}, store.revisions = off");
+        await cluster.StartAsync(1);
+        await cluster.PutAsync(1, "kept", new string('x', ValueBytes));
+        await cluster.PutAsync(1, "small", "a secret");
+        await cluster.PutAsync(1, "large", "a secret".PadRight(8192));
+        await CompactAsync();
+        await cluster.AbortAsync(1);
+        Assert.NotEmpty(FilesWithSecret());
+        await cluster.StartAsync(1);
+
+        using var http = new HttpClient { BaseAddress = cluster.Settings.Replicas[0].Rest };
+        foreach (var path in (string[])["/small", "/large"])
+        {
+            using var response = await http.DeleteAsync(new Uri(path, UriKind.Relative));
+            response.EnsureSuccessStatusCode();
+        }
+
+        // A session keeps the previous value that a delete has returned, until its next command.
+        await cluster.PutAsync(1, "next", "value");
+        await CompactAsync();
+        await cluster.AbortAsync(1);
+        Assert.Empty(FilesWithSecret());
+
+        await cluster.StartAsync(1);
+        Assert.Equal("value", await cluster.GetAsync(1, "next"));
+
+        async Task CompactAsync() => Assert.Null((await cluster[1].System.ActorSelection("/user/replica")
+            .Ask<JournalCompacted>(new CompactJournal(), TimeSpan.FromMinutes(1))).Error);
+
+        string[] FilesWithSecret() =>
+        [
+            .. Directory.EnumerateFiles(cluster.Data, "*", SearchOption.AllDirectories)
+                .Where(static file => Path.GetExtension(file) is ".log" or ".sst" or ".blob")
+                .Where(static file => File.ReadAllBytes(file).AsSpan().IndexOf("a secret"u8) >= 0),
+        ];
+    }
+
     /// <summary>A restart reads nothing else, so these files also bound its memory.</summary>
     [Theory]
     [InlineData("paxos")]
