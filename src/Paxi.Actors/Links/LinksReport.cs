@@ -16,7 +16,7 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
         new("bytes", peers.All.Sum(link => link.Bytes.Sum).ToString(CultureInfo.InvariantCulture)),
         new("refused", (counters.Refused + refusedByWire).ToString(CultureInfo.InvariantCulture)),
         new("missed", counters.Missed.ToString(CultureInfo.InvariantCulture)),
-        .. local.Guard is { IsDiverged: true }
+        .. local.Guard is { IsDiverged: true } || local.Objection is not null
             ? (KeyValuePair<string, string>[])[new(StatusKeys.Diverged, StatusValues.Yes)]
             : [],
         .. locator?.Duplicates() is [_, ..] duplicates

@@ -25,6 +25,9 @@ internal sealed class LocalReplica(
 
     public TimeSpan Now => clock.MonotonicClock;
 
+    /// <summary>Why the replica serves no clients although it votes; otherwise null.</summary>
+    public string? Objection => Guard?.Objection ?? Roles?.MachineMonitor?.Objection;
+
     public ulong StartNumber => _start.Number;
 
     public long Epoch => _start.Epoch;

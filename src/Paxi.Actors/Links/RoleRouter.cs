@@ -28,7 +28,7 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ILog
     public void Deliver(Envelope envelope)
     {
         var isCurrentEpoch = local.Roles is not null && envelope.Epoch == local.Epoch;
-        var holdsRequests = local.IsPaused || local.Guard?.Objection is not null;
+        var holdsRequests = local.IsPaused || local.Objection is not null;
         foreach (var message in envelope.Messages)
         {
             if (holdsRequests && local.Registry.RoleOf(message.GetType()) == KernelRoles.Gateway)
@@ -57,7 +57,7 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ILog
     /// </summary>
     public void ToGateway(IWireMessage message, IActorRef? sender)
     {
-        if (local.Guard?.Objection is not null)
+        if (local.Objection is not null)
         {
             counters.Missed++;
         }

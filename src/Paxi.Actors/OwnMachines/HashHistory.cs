@@ -12,6 +12,9 @@ internal sealed class HashHistory
     /// <summary>The number of mismatching logs or objects that are remembered for a peer.</summary>
     public const int MaxDifferences = 16;
 
+    /// <summary>The number of a peer's hashes that are kept for each mismatch, to compare the peers.</summary>
+    private const int MaxHashesOfDifference = 16;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<HashPoint, (ulong Hash, long Number)> _own = [];
     private readonly SortedDictionary<ReplicaId, Peer> _peers = [];
@@ -75,7 +78,7 @@ internal sealed class HashHistory
                 if (_own.TryGetValue(point, out var own) && peer.IsFirst(own.Number))
                 {
                     compared++;
-                    if (peer.Note(point, own.Number, isEqual: own.Hash == hash))
+                    if (peer.Note(new StateHash(point, hash), own.Number, isEqual: own.Hash == hash))
                     {
                         found.Add(point);
                     }
@@ -96,6 +99,44 @@ internal sealed class HashHistory
         }
     }
 
+    /// <summary>The latest hashes of the given peers in each log or object that differs.</summary>
+    public List<HashMismatch> Mismatches(IEnumerable<ReplicaId> peers)
+    {
+        lock (_lock)
+        {
+            return
+            [
+                .. from id in peers
+                   where _peers.ContainsKey(id)
+                   from difference in _peers[id].Differences
+                   from hash in difference.Hashes
+                   select new HashMismatch(id, hash),
+            ];
+        }
+    }
+
+    /// <summary>A log or object in which a peer differs.</summary>
+    private sealed class Difference
+    {
+        /// <summary>The peer's hashes, oldest first.</summary>
+        public List<StateHash> Hashes { get; } = [];
+
+        /// <summary>The number of the local hash at <see cref="Point"/>.</summary>
+        public long Number { get; private set; }
+
+        public HashPoint Point => Hashes[^1].Point;
+
+        public void Add(StateHash hash, long number)
+        {
+            Number = number;
+            Hashes.Add(hash);
+            if (Hashes.Count > MaxHashesOfDifference)
+            {
+                Hashes.RemoveAt(0);
+            }
+        }
+    }
+
     private sealed class Peer(ulong start)
     {
         /// <summary>The numbers of the local hashes that were compared, indexed modulo the length.</summary>
@@ -103,7 +144,7 @@ internal sealed class HashHistory
 
         public ulong Start => start;
 
-        public List<(HashPoint Point, long Number)> Differences { get; } = [];
+        public List<Difference> Differences { get; } = [];
 
         public bool IsFirst(long number)
         {
@@ -113,23 +154,35 @@ internal sealed class HashHistory
         }
 
         /// <returns>Whether that is a new difference.</returns>
-        public bool Note(HashPoint point, long number, bool isEqual)
+        public bool Note(StateHash hash, long number, bool isEqual)
         {
-            var index = Differences.FindIndex(
-                known => known.Point.IsObject == point.IsObject && known.Point.Name == point.Name);
-            if (index < 0 && !isEqual && Differences.Count < MaxDifferences)
+            var difference = Differences.Find(
+                known => known.Point.IsObject == hash.Point.IsObject && known.Point.Name == hash.Point.Name);
+            if (difference is null)
             {
-                Differences.Add((point, number));
+                if (isEqual || Differences.Count == MaxDifferences)
+                {
+                    return false;
+                }
+
+                Differences.Add(new Difference());
+                Differences[^1].Add(hash, number);
                 return true;
             }
 
-            if (index >= 0 && number > Differences[index].Number)
+            if (number > difference.Number && isEqual)
             {
-                Differences[index] = (point, number);
-                Differences.RemoveRange(index, isEqual ? 1 : 0);
+                Differences.Remove(difference);
+            }
+            else if (number > difference.Number)
+            {
+                difference.Add(hash, number);
             }
 
             return false;
         }
     }
 }
+
+/// <summary>A hash of a peer that is not this replica's at the same position.</summary>
+internal sealed record HashMismatch(ReplicaId Peer, StateHash Theirs);

@@ -25,6 +25,7 @@ internal sealed class MachineMonitor(
     private readonly TimeSpan _since = clock();
     private readonly Lock _raising = new();
     private int _withdrawals;
+    private volatile string? _objection;
 
     public int Version { get; } = Math.Max(1, (inspector as IVersionedStateMachine)?.Version ?? 1);
 
@@ -54,6 +55,13 @@ internal sealed class MachineMonitor(
 
     public HashHistory Hashes { get; } = new();
 
+    /// <summary>Why the replica serves no clients, because its state may be wrong; otherwise null.</summary>
+    public string? Objection
+    {
+        get => _objection;
+        set => _objection = value;
+    }
+
     /// <summary>The <see cref="MachineActor"/> of the present epoch.</summary>
     public IActorRef Role { get; set; } = ActorRefs.Nobody;
 
@@ -77,6 +85,8 @@ internal sealed class MachineMonitor(
     public int? VersionOf(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) ? heard.Version : null;
 
     public void Hear(MachineBeat heartbeat) => _peers[heartbeat.From] = (heartbeat.Version, heartbeat.Reports, Now);
+
+    public bool IsPresent(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) && Now - heard.At <= Silence;
 
     /// <summary>
     /// Whether the peer never reports its refusals. Either its heartbeats say so, or it sends none in a cluster without

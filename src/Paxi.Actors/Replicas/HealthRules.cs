@@ -14,16 +14,9 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
         disk.CheckForStall() ?? FindDivergence(status.Machine) ?? FindMismatch(status.Links) ?? FindMissingVote()
         ?? FindLostQuorum(status.Links) ?? FindLag(status.Links);
 
-    /// <summary>A difference from a minority does not count, or one replica would make all others unhealthy.</summary>
-    private static string? FindDivergence(MachineStatus machine)
-    {
-        if (machine.RejectedCommand is { } command)
-        {
-            return $"the state machine may have diverged (rejected a command that others executed: {command})";
-        }
-
-        return machine.IsOutvoted ? $"the state machine differs from that of {machine.Mismatch}" : null;
-    }
+    private static string? FindDivergence(MachineStatus machine) => machine.RejectedCommand is { } command
+        ? $"the state machine may have diverged (rejected a command that others executed: {command})"
+        : null;
 
     private static string? FindLag(LinksStatus links) =>
         links.Ahead is [var peer, ..] ? $"{ReasonMarkers.CatchingUp}: log entries that {peer} has executed" : null;

@@ -52,6 +52,7 @@ internal sealed class StatusReporter(
         }
 
         var objection = phase is Running or RecordingMove ? children.Guard?.Objection : null;
+        objection ??= phase.RunningRoles?.MachineMonitor?.Objection;
         var (state, reason) = objection is null ? (phase.State, phase.Reason) : (ReplicaState.Starting, objection);
         if (objection is null && phase is RecordingMove && children.Guard?.MoveObstacle is { } obstacle)
         {

@@ -102,7 +102,6 @@ internal static class StatusParser
 
     private static MachineStatus ParseMachine(Role machine) => new(
         Mismatch: machine.Text(StatusKeys.Differs, unless: StatusValues.None),
-        IsOutvoted: machine.IsSet(StatusKeys.Outvoted),
         RejectedCommand: machine.Text(StatusKeys.RejectedCommand, unless: StatusValues.No));
 
     private static AccessStatus? ParseAccess(Role access) =>

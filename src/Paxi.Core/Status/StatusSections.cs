@@ -65,9 +65,8 @@ internal enum WriteLimit
 
 /// <summary>The result of comparing a custom state machine with those of the peers.</summary>
 /// <param name="Mismatch">Describes the peers whose state has another hash; null if there are none.</param>
-/// <param name="IsOutvoted">Whether those peers are a majority of the voters.</param>
 /// <param name="RejectedCommand">Describes a command that the replica rejected although others executed it.</param>
-internal sealed record MachineStatus(string? Mismatch, bool IsOutvoted, string? RejectedCommand);
+internal sealed record MachineStatus(string? Mismatch, string? RejectedCommand);
 
 /// <summary>The values that the roles of the protocol report.</summary>
 /// <param name="Executed">The last executed slot.</param>

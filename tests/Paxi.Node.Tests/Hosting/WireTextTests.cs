@@ -43,7 +43,7 @@ public sealed class WireTextTests
             "hears active unavailable awaited behind mismatched difference duplicates diverged epoch deployment "
             + "joint voters take_part level synced heard leader ballot taken refused keys store_bytes revision "
             + "watch_reads watch_revision quota quota_used quota_default quota_configured quota_set quota_version "
-            + "quota_full writes_refused_by sync_age_ms differs outvoted astray executed catch_up wanted objects "
+            + "quota_full writes_refused_by sync_age_ms differs astray executed catch_up wanted objects "
             + "vote_bytes place owned owners steals-per-minute leaders ballots leads above";
 
         var current = typeof(StatusKeys).GetFields().Select(static key => (string)key.GetRawConstantValue()!);

@@ -1,7 +1,9 @@
 using System.Buffers;
 using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.OwnMachines;
+using Paxi.Actors.OwnMachines.Comparison;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
@@ -15,6 +17,8 @@ namespace Paxi.TestKit.Tests.OwnMachines;
 [Trait("Category", "medium")]
 public sealed class HashTests
 {
+    private static readonly string[] Voters = ["1.1", "2.1", "3.1"];
+
     public static TheoryData<string> Ordering => OwnMachineTests.Ordering;
 
     /// <summary>
@@ -31,9 +35,9 @@ public sealed class HashTests
         using var files = new MachineCluster(algorithm, () => new PartedFiles(), third: () => new PartedFiles(padding: 1));
         files.Cluster.Tolerates = Tolerated.Everything;
         files.Do("put a 5");
-        files.Wait(5);
+        files.Wait(10);
+        Assert.Equal([ReplicaState.Running, ReplicaState.Running, ReplicaState.Stopped], States(files));
         Assert.Matches(@"^3\.1 in (object 'a'|the state[^,]*)$", files.Of("1.1", "differs"));
-        Assert.Equal("no no yes", $"{files.Of("1.1", "outvoted")} {files.Of("2.1", "outvoted")} {files.Of("3.1", "outvoted")}");
         Assert.Single(files.Errors, line => line.StartsWith("Replicas 1.1 and 3.1 differ in ", StringComparison.Ordinal));
     }
 
@@ -64,11 +68,11 @@ public sealed class HashTests
         files.Cluster.Tolerates = Tolerated.Everything;
         var (client, count) = (files.Client("1.1"), 0);
         Put();
-        files.Wait(6);
+        files.Wait(10);
         Assert.InRange(count, 100, int.MaxValue);
         Assert.StartsWith("3.1 in", files.Of("1.1", "differs"), StringComparison.Ordinal);
         Assert.DoesNotContain("2.1", files.Of("1.1", "differs"), StringComparison.Ordinal);
-        Assert.All(files.Errors, line => Assert.Contains("differ in", line, StringComparison.Ordinal));
+        Assert.All(files.Errors, line => Assert.Matches("differ in|^Replica 3.1 has diverged", line));
 
         Files Make(int padding) => isParted ? new PartedFiles(padding) : new Files(padding);
 
@@ -92,17 +96,71 @@ public sealed class HashTests
         Assert.Equal(SimulationRun.HashesAgree, report.Violation?.Check);
     }
 
+    [Theory]
+    [InlineData("paxos", "1.1")]
+    [InlineData("paxos", "3.1")]
+    [InlineData("raft", "1.1")]
+    [InlineData("wpaxos", "1.1")]
+    public void A_replica_that_differs_from_the_majority_stays_stopped_and_the_others_serve(string algorithm, string id)
+    {
+        using var files = new MachineCluster(algorithm, () => new PartedFiles(), settings: GridOf(algorithm));
+        files.Cluster.Tolerates = Tolerated.Everything;
+        files.Restart(id, () => new PartedFiles(padding: 1));
+        files.Do("put a 5");
+        files.Wait(10);
+        Assert.Contains("has diverged from a majority", files.Status(id).Reason, StringComparison.Ordinal);
+
+        files.Restart(id, () => new PartedFiles());
+        files.Wait(3);
+        Assert.Equal(ReplicaState.Stopped, files.Status(id).State);
+        Assert.NotEqual(Outcome.Done, files.Client(id).Execute(MachineCluster.Command("put a 6")).Outcome);
+        Assert.Equal(Outcome.Done, files.Client("2.1").Execute(MachineCluster.Command("put a 7")).Outcome);
+    }
+
     [Fact]
-    public void The_alarm_ends_when_the_states_are_equal_again()
+    public void Without_a_majority_for_any_state_no_replica_serves_until_the_state_machine_is_corrected()
+    {
+        var made = 0;
+        using var files = new MachineCluster("paxos", () => new Salted(++made));
+        files.Cluster.Tolerates = Tolerated.Everything;
+        files.Do("put a 5");
+        files.Wait(10);
+        Assert.NotEqual(Outcome.Done, files.Client("1.1").Execute(MachineCluster.Command("put a 6")).Outcome);
+        Assert.All(
+            Voters, id => Assert.StartsWith("may have diverged", files.Status(id).Reason, StringComparison.Ordinal));
+
+        Array.ForEach(Voters, id => files.Restart(id, () => new Files()));
+        files.Wait(10);
+        Assert.Equal(Outcome.Done, files.Client("1.1").Execute(MachineCluster.Command("put a 7")).Outcome);
+    }
+
+    [Fact]
+    public void Two_replicas_that_differ_serve_nothing_until_the_third_decides()
     {
         using var files = new MachineCluster("paxos", () => new Files(), third: () => new Files(padding: 1));
         files.Cluster.Tolerates = Tolerated.Everything;
+        files.Cluster.Node("2.1").Crash();
         files.Do("put a 5");
-        files.Wait(5);
-        Assert.NotEqual("none", files.Of("1.1", "differs"));
-        files.Do("drop a");
-        files.Wait(5);
-        Assert.Equal("none none", $"{files.Of("1.1", "differs")} {files.Of("3.1", "differs")}");
+        files.Wait(10);
+        Assert.NotEqual(Outcome.Done, files.Client("1.1", "3.1").Execute(MachineCluster.Command("put a 6")).Outcome);
+
+        files.Restart("2.1", () => new Files());
+        files.Wait(15);
+        Assert.Equal([ReplicaState.Running, ReplicaState.Running, ReplicaState.Stopped], States(files));
+        Assert.Equal(Outcome.Done, files.Client("1.1").Execute(MachineCluster.Command("put a 7")).Outcome);
+    }
+
+    [Fact]
+    public void Peers_that_differ_in_different_objects_do_not_outvote_a_replica()
+    {
+        ReplicaId[] voters = [.. Voters.Select(static id => ReplicaId.Parse(id))];
+        HashMismatch[] mismatches = [In(voters[1], "a"), In(voters[2], "b")];
+        var verdict = new MachineVerdict(voters[0], voters, mismatches, isPresent: static _ => true);
+        Assert.Null(verdict.OpposingMajority());
+        Assert.Null(verdict.OpenDispute());
+
+        static HashMismatch In(ReplicaId peer, string name) =>
+            new(peer, new StateHash(new HashPoint(IsObject: true, name, Number: 1, Digest: 1), Hash: 7));
     }
 
     [Fact]
@@ -174,6 +232,10 @@ public sealed class HashTests
         Assert.Null(store.Of("1.1", "version"));
         Assert.Empty(store.Errors);
     }
+
+    private static string GridOf(string algorithm) => algorithm == "wpaxos" ? "grid.fz = 1" : "";
+
+    private static ReplicaState[] States(MachineCluster files) => [.. Voters.Select(id => files.Status(id).State)];
 
     private static Files Keep(List<Files> machines, Files machine)
     {

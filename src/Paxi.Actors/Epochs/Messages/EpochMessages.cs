@@ -211,7 +211,7 @@ public sealed record VoteDenied(string Reason) : INoSerializationVerificationNee
     internal ulong FormerCluster { get; init; }
 }
 
-/// <summary>Epochs → replica: it must never run on its current journal again.</summary>
+/// <summary>Epochs or machine → replica: it must never run on its current journal again.</summary>
 internal sealed record JournalRefused(string Reason) : INoSerializationVerificationNeeded;
 
 /// <summary>A role → epochs: this replica is synced in that joint epoch, as defined above.</summary>

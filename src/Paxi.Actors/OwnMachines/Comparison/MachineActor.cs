@@ -3,19 +3,32 @@ using System.Diagnostics.Metrics;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.OwnMachines.Comparison;
 using Paxi.Actors.Replicas;
 using Paxi.Shared;
 
 namespace Paxi.Actors.OwnMachines;
 
 /// <summary>
-/// Sends the version of the custom state machine and its state hashes to the voters, and reports mismatches.
-/// MachineMessages.cs describes the protocol. It also carries the learners' messages about refused commands
-/// (RefusalMessages.cs).
+/// Sends the version of the custom state machine and its state hashes to the voters, and acts on mismatches as
+/// MachineVerdict.cs says. MachineMessages.cs describes the protocol. It also carries the learners' messages about
+/// refused commands (RefusalMessages.cs).
 /// </summary>
 internal sealed class MachineActor : UntypedActor, IWithTimers
 {
+    private const string Causes =
+        "The state machine is not deterministic, was changed without a new version, "
+        + "or serializes equal states differently.";
+
     private static readonly TimeSpan MaxHeartbeatInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The time for a majority to withdraw its hashes. It does so if it has refused a command that this replica has
+    /// executed, and then copies this replica's state.
+    /// </summary>
+    private static readonly TimeSpan WithdrawalTime = TimeSpan.FromSeconds(3);
+
     private static readonly Meter Meter = new("Paxi");
 
     private static readonly Counter<long> Comparisons =
@@ -32,6 +45,9 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
     private readonly RoleCounter _comparisons;
     private readonly RoleCounter _differences;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+
+    /// <summary>Since when a majority has had another hash; null if none has.</summary>
+    private TimeSpan? _outvotedSince;
 
     public MachineActor(ReplicaContext context)
     {
@@ -60,6 +76,7 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
             case HeartbeatDue:
                 // A non-voter gets no heartbeats unless it asks for them.
                 SendHeartbeat(_peers, asks: _peers.Length == _context.Epoch.Members.Length);
+                Decide();
                 break;
             case MachineBeat heartbeat:
                 OnHeartbeat(heartbeat);
@@ -114,13 +131,39 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         _differences.Add(found.Count);
         foreach (var point in found)
         {
-            _log.Error(
-                "Replicas {0} and {1} differ in {2} after executing the same commands. "
-                + "The state machine is not deterministic, was changed without a new version, "
-                + "or serializes equal states differently.", _context.Self,
-                    heartbeat.From, point);
+            _log.Error("Replicas {0} and {1} differ in {2} after executing the same commands. {3}",
+                _context.Self, heartbeat.From, point, Causes);
             _context.Observer.Differs(_context.Self, heartbeat.From, point.ToString());
         }
+
+        Decide();
+    }
+
+    private void Decide()
+    {
+        var verdict = new MachineVerdict(
+            _context.Self, _context.Epoch.Members, _monitor.Hashes.Mismatches(_peers), _monitor.IsPresent);
+        _monitor.Objection = verdict.OpenDispute() is { } dispute
+            ? $"may have diverged: the state machine differs from that of {dispute.Peer} in {dispute.Theirs.Point}, "
+                + $"and no majority confirms this replica. {Causes} Start the other voters, or correct the "
+                + "state machine"
+            : null;
+        if (verdict.OpposingMajority() is not var (point, voters))
+        {
+            _outvotedSince = null;
+            return;
+        }
+
+        _outvotedSince ??= _monitor.Now;
+        if (_monitor.ComparesRefusals && _monitor.Now - _outvotedSince < WithdrawalTime)
+        {
+            return;
+        }
+
+        Context.Parent.Tell(new JournalRefused(
+            $"Replica {_context.Self} has diverged from a majority of the voters ({string.Join(", ", voters)}): "
+            + $"the state machine differs from theirs in {point}. {Causes} It stays stopped. Correct the state "
+            + "machine, move the data directory aside, and replace the replica."));
     }
 
     private RoleStatus Status()
@@ -135,7 +178,6 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
             new("compared", _comparisons.ToString()),
             new(StatusKeys.Differs, differing.Count == 0 ? StatusValues.None
                 : string.Join(", ", differing.Select(static one => $"{one.Peer} in {one.Point}"))),
-            new(StatusKeys.Outvoted, StatusValues.Of(2 * differing.Count > _context.Epoch.Members.Length)),
             new(StatusKeys.RejectedCommand,
                 _monitor.Repairs.Values.Select(static log => log.Problem).Max(StringComparer.Ordinal)
                 ?? StatusValues.No),

@@ -126,9 +126,14 @@ public sealed class StateHasher : IDisposable
         }
     }
 
-    /// <summary>Stops comparing until <see cref="Resume"/>, because the state is known to be wrong.</summary>
+    /// <summary>Stops comparing until <see cref="Resume"/>, because the state may be wrong.</summary>
     internal void Pause()
     {
+        if (IsPaused)
+        {
+            return;
+        }
+
         Dispose();
         (IsPaused, _hashed) = (true, 0);
         _monitor.WithdrawHashes(_name);

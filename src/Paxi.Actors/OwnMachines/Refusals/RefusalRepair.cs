@@ -199,9 +199,16 @@ internal sealed class RefusalRepair(
         {
             OnDiverged(slot, executors);
         }
+        else if (_refusals.MayHaveDiverged)
+        {
+            // The hash of a state that answers nothing must not keep the peer that executed the command from serving.
+            _hasher?.Pause();
+            _repairs.Problem = DescribeUncertain(_refusals.FirstUndecided);
+        }
         else
         {
-            _repairs.Problem = _refusals.MayHaveDiverged ? DescribeUncertain(_refusals.FirstUndecided) : null;
+            _hasher?.Resume();
+            _repairs.Problem = null;
         }
 
         learner.OnVerdict();
@@ -215,11 +222,7 @@ internal sealed class RefusalRepair(
     {
         DropHeld();
         _snapshotRequests.Clear();
-        if (_hasher is { IsPaused: false })
-        {
-            _hasher.Pause();
-        }
-
+        _hasher?.Pause();
         _repairs.Problem = _refusals.IsDivergenceAssumed ? DescribeUncertain(slot) : $"yes, in {Describe(slot)}";
         if (!_repairs.IsLogged && !_refusals.IsDivergenceAssumed)
         {
