@@ -107,7 +107,7 @@ public sealed class PaxiLease : Lease
     {
         // Akka adds this section to that of every lease. It has the timeouts, and the sections of other leases.
         const string Inherited = "akka.coordination.lease";
-        var reference = ConfigurationFactory.ParseString("client {}, prefix = \"\"")
+        var reference = ConfigurationFactory.ParseString("client {}\nprefix = \"\"")
             .SafeWithFallback(whole.GetConfig(Inherited))
             .WithFallback(LeaseProvider.DefaultConfig().GetConfig(Inherited));
         KnownKeys.Check(section, reference, nameof(PaxiLease));

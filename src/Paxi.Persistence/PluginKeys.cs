@@ -13,7 +13,7 @@ internal static class PluginKeys
     /// <summary>Akka.Hosting writes this key into every journal and snapshot store.</summary>
     private const string HostingKeys = "auto-initialize = off";
 
-    private const string AdapterKeys = "event-adapters {}, event-adapter-bindings {}";
+    private const string AdapterKeys = "event-adapters {}\nevent-adapter-bindings {}";
 
     /// <summary>Akka documents these keys for queries. They have no effect, because the queries do not poll.</summary>
     private const string QueryKeys = "class = \"\", write-plugin = \"\", refresh-interval = 0, max-buffer-size = 0";
@@ -37,7 +37,7 @@ internal static class PluginKeys
 
         if (ReferenceOf(path, section.GetObject()) is { } reference)
         {
-            var shared = ConfigurationFactory.ParseString("client {}, prefix = \"\"");
+            var shared = ConfigurationFactory.ParseString("client {}\nprefix = \"\"");
             KnownKeys.Check(section.ToConfig(), shared.WithFallback(reference), path);
             RequireSharedValues(config, path, section.GetObject());
             return;
@@ -55,7 +55,7 @@ internal static class PluginKeys
         var type = section.GetKey("class") is { } name && name.IsString() ? name.GetString() : null;
         if (path == PaxiPersistenceOptions.JournalPluginId || Names<PaxiJournal>(type))
         {
-            return WithAkkaKeys($"{HostingKeys}, {AdapterKeys}", "journal-plugin-fallback");
+            return WithAkkaKeys($"{HostingKeys}\n{AdapterKeys}", "journal-plugin-fallback");
         }
 
         if (path == PaxiPersistenceOptions.SnapshotPluginId || Names<PaxiSnapshotStore>(type))

@@ -26,7 +26,7 @@ internal static class KnownKeys
                     $"{path}{key} is not a known setting (in the section of {owner}); {hint}");
             }
 
-            if (value.IsObject() && standard.GetObject() is { Items.Count: > 0 } nested)
+            if (value.IsObject() && standard.IsObject() && standard.GetObject() is { Items.Count: > 0 } nested)
             {
                 Check(value.GetObject(), nested, $"{path}{key}.", owner);
             }
