@@ -46,7 +46,12 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         {
             var client = Connect();
             timeout.CancelAfter(source.LoadTimeout);
-            scanned = ScanAsync(client, source.LoadTimeout / 2, timeout.Token).GetAwaiter().GetResult();
+
+            // One replica's copy may lack any key, so it suffices only for an application that can start without them.
+            var scanning = source.Optional
+                ? ScanAsync(client, source.LoadTimeout / 2, timeout.Token)
+                : ScanCompletelyAsync(client, timeout.Token);
+            scanned = scanning.GetAwaiter().GetResult();
             Publish();
         }
         catch (Exception fault)

@@ -22,8 +22,9 @@ public sealed class PaxiConfigurationSource : IConfigurationSource
     public string Prefix { get; set; } = "";
 
     /// <summary>
-    /// Whether the application starts without these keys if the store cannot be read. With
-    /// <see cref="ReloadOnChange"/>, they are loaded once it can. A prefix without keys is never an error.
+    /// Whether the application starts without these keys if the store cannot be read, or with one replica's copy of
+    /// them in a per-object protocol. With <see cref="ReloadOnChange"/>, they are loaded once it can be read. A prefix
+    /// without keys is never an error.
     /// </summary>
     public bool Optional { get; set; }
 

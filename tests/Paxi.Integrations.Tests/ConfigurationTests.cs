@@ -52,7 +52,7 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Category", "processes")]
-    public async Task WithoutCompleteScansAPerObjectSourceStartsFollowsAndLaterReconciles(bool hangs)
+    public async Task WithoutCompleteScansOnlyAnOptionalPerObjectSourceStartsFollowsAndLaterReconciles(bool hangs)
     {
         await using var other = await TestKit.InMemoryReplica.StartAsync(Protocols.ProtocolList.Find("wpaxos"));
         await other.Client.SetAsync("app/a", "1");
@@ -66,8 +66,11 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
                 hangs && _errors.IsEmpty ? SendAfterAsync(healed.Task, command) : Task.FromResult(Line.Lost),
             _ => null,
         };
+        var timeout = TimeSpan.FromSeconds(hangs ? 3 : 60);
+        Assert.Throws<InvalidOperationException>(
+            () => Build(source => (source.Client, source.Prefix, source.LoadTimeout) = (line, "app", timeout)));
         using var configuration = Build(source => (source.Client, source.Prefix, source.LoggerFactory,
-            source.LoadTimeout) = (line, "app", log, TimeSpan.FromSeconds(hangs ? 3 : 60)));
+            source.LoadTimeout, source.Optional) = (line, "app", log, timeout, true));
         Assert.Equal(("1", "1"), (configuration["a"], configuration["early"]));
         Assert.Contains(log.Lines, static text => text.Contains("may be stale", StringComparison.Ordinal));
 
