@@ -98,6 +98,12 @@ internal sealed class EnvelopeFilter(
 
         var stamp = envelope.Stamp.IsEmpty ? null : EnvelopeStamp.TryRead(envelope.Stamp);
         link?.HasStamps |= stamp is not null;
+        if (link is null && sender is not null && IsFromFormerCluster(envelope, stamp))
+        {
+            locator.Addresses.Suggest(envelope.From, sender);
+        }
+
+        var hadAddress = locator.HasAddress(envelope.From);
         var passes = locator.Admits(envelope, sender, stamp, local.Cluster);
         if (link is null && locator.Addresses.AllOf(envelope.From).Contains(sender))
         {
@@ -105,8 +111,22 @@ internal sealed class EnvelopeFilter(
             peers.Add(envelope.From);
         }
 
+        // A replica without a cluster asks for the epoch at once, because a request to create one may be imminent.
+        if (local.Cluster == 0 && !hadAddress && locator.HasAddress(envelope.From))
+        {
+            local.Epochs.Tell(new OtherEpoch(envelope.From, envelope.Epoch), ActorRefs.NoSender);
+        }
+
         return passes;
     }
+
+    /// <summary>
+    /// Whether this replica has no cluster, and the sender's cluster has all of its configured voters at the same
+    /// addresses. These have then lost their data, and only such a member can tell them not to create another cluster.
+    /// </summary>
+    private bool IsFromFormerCluster(Envelope envelope, EnvelopeStamp? stamp) =>
+        local is { Cluster: 0, Epoch: 0 } && stamp is { Cluster: not 0 }
+        && unrelated?.IsUnrelated(envelope, local.Members) == false;
 
     /// <summary>
     /// Refuses an unrelated cluster here, so that the epochs actor does not take it for a second bootstrap of this one.

@@ -53,6 +53,8 @@ internal sealed class PeerLocator
         Addresses.SetEpoch(stored, timeout, Now);
     }
 
+    public bool HasAddress(ReplicaId id) => _transport.Find(id) is not null;
+
     /// <summary>Each second process with a peer's ID, as <c>ID=ADDRESS</c>, or as <c>ID</c> alone.</summary>
     public string[] Duplicates() =>
         [.. Addresses.Duplicates(Now).Select(static one => $"{one.Id}={one.Address}".TrimEnd('='))];

@@ -63,8 +63,8 @@ internal sealed record EnvelopeStamp(
     private const int MinHashBytes = 12;
 
     /// <summary>
-    /// A hash of the ID and address of each replica that the sender knows. It is empty unless the envelope has the
-    /// sender's cluster identity. Release 0.3.0 neither sends nor reads it.
+    /// A hash of the ID and address of each replica that the sender knows. It is empty unless the envelope is a
+    /// probe or has the sender's cluster identity. Release 0.3.0 neither sends nor reads it.
     /// </summary>
     public IReadOnlyList<ulong> Addresses { get; init; } = [];
 
