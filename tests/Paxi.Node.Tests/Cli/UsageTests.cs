@@ -105,7 +105,8 @@ public sealed class UsageTests : CommandLineSpec
     public async Task UnknownCommandListsThemAll()
     {
         var error = await ErrorOfAsync("frobnicate");
-        Assert.StartsWith("paxi: there is no command 'frobnicate'; use up, server, init, get,", error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "paxi: there is no command 'frobnicate'; use up, server, bootstrap,", error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -20,7 +20,7 @@ internal static class BootstrapSubcommand
         var timeout = Inputs.Timeout("how many seconds to wait for the initial voters (default: 60)");
         var credentials = new CredentialOptions();
         var subcommand = new Subcommand(
-            Name, HelpGroup.Run, "Create a cluster of running, empty replicas", $"paxi {Name} --at 127.0.0.1:8081")
+            Name, HelpGroup.Run, "Create a cluster of running, empty replicas", $"paxi {Name}")
         {
             InShell = false,
             Notes =
