@@ -42,7 +42,7 @@ public sealed class JoinTests : IAsyncLifetime
     public async Task A_new_zone_joins_in_one_change_and_is_found_again_after_a_restart(string algorithm)
     {
         _algorithm = algorithm;
-        await Start(0, listed: 1).Client.SetAsync("k", "before");
+        await (await BootstrapAsync()).Client.SetAsync("k", "before");
         var second = Start(1, listed: 3);
         await UntilWaitingAsync(second, "waiting for 2.1, 2.2");
         await Task.WhenAll(second.WhenReadyAsync(), Start(2, listed: 3).WhenReadyAsync()).WaitAsync(s_timeout);
@@ -65,6 +65,7 @@ public sealed class JoinTests : IAsyncLifetime
     {
         _provider = "remote";
         var all = Enumerable.Range(0, 3).Select(index => Start(index, listed: 3, joins: false)).ToList();
+        await all[0].BootstrapAsync(s_timeout);
         await Task.WhenAll(all.Select(static paxi => paxi.WhenReadyAsync())).WaitAsync(s_timeout);
         var before = (await InfoAsync()).Epoch!.Number;
         await _systems[2].Terminate();
@@ -92,7 +93,7 @@ public sealed class JoinTests : IAsyncLifetime
     {
         const string Wrong = "store.max-versions = 7";
         _algorithm = algorithm;
-        var first = Start(0, listed: 1);
+        var first = await BootstrapAsync();
         await first.Client.SetAsync("k", "v");
         _settings = Wrong;
         var joiner = Start(1, listed: 2);
@@ -119,7 +120,7 @@ public sealed class JoinTests : IAsyncLifetime
     public async Task A_cluster_that_forbids_changes_refuses_with_its_reason()
     {
         _settings = "epochs.changes = off";
-        await Start(0, listed: 1).WhenReadyAsync().WaitAsync(s_timeout);
+        await (await BootstrapAsync()).WhenReadyAsync().WaitAsync(s_timeout);
 
         await UntilWaitingAsync(Start(1, listed: 2), MemberChangeAccess.Off.Refusal());
 
@@ -130,7 +131,7 @@ public sealed class JoinTests : IAsyncLifetime
     public async Task Replicas_join_and_move_without_akka_cluster_and_the_old_copy_gets_no_traffic()
     {
         _provider = "remote";
-        var first = Start(0, listed: 1);
+        var first = await BootstrapAsync();
         await first.Client.SetAsync("k", "before");
         await Task.WhenAll(Start(1, listed: 3).WhenReadyAsync(), Start(2, listed: 3).WhenReadyAsync())
             .WaitAsync(s_timeout);
@@ -163,6 +164,14 @@ public sealed class JoinTests : IAsyncLifetime
     private Task StopAllAsync() => Task.WhenAll(_systems.Values.Select(static system => system.Terminate()));
 
     private string AddressOf(int index) => $"\"akka.tcp://shop@127.0.0.1:{_ports[index]}\"";
+
+    /// <summary>Creates a cluster of the first replica.</summary>
+    private async Task<PaxiExtension> BootstrapAsync()
+    {
+        var first = Start(0, listed: 1);
+        Assert.True(await first.BootstrapAsync(s_timeout));
+        return first;
+    }
 
     private PaxiExtension Start(int index, int listed, bool? joins = null)
     {

@@ -24,7 +24,7 @@ namespace Paxi.Node.Tests.Embedded;
 [Trait("Category", "processes")]
 public sealed class EmbeddedSeedTests : IAsyncLifetime
 {
-    /// <summary>Shortens the time for which an empty replica listens before it bootstraps alone.</summary>
+    /// <summary>Lets nodes reconnect sooner.</summary>
     private const string ShortGate = "1s";
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(120);
@@ -45,23 +45,43 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task With_a_seed_node_that_has_no_replica_the_one_that_lists_itself_bootstraps()
+    public async Task With_a_seed_node_that_has_no_replica_the_founders_must_be_listed()
     {
         _gate = ShortGate;
         await StartAsync(1, seeds: [1], options: null);
-        await (await ReadyAsync(2, seeds: [1], listsItself: true)).SetAsync("k", "v");
+        var start = await BeginEmptyStartAsync(4, listsItself: true);
+        await UntilNotReadyAsync(PaxiOf(4), "list the IDs in paxi.initial-voters", start);
+
+        _settings = "initial-voters = [2.1]";
+        await (await BootstrapAsync(2, seeds: [1], listsItself: true)).SetAsync("k", "v");
 
         Assert.Equal("v", await (await ReadyAsync(3, seeds: [1])).GetStringAsync("k"));
-        Assert.Equal("v", await (await ReadyAsync(4, seeds: [1], listsItself: true)).GetStringAsync("k"));
+        await start;
+        await PaxiOf(4).WhenReadyAsync().WaitAsync(s_timeout);
+        Assert.Equal("v", await PaxiOf(4).Client.GetStringAsync("k"));
     }
 
-    [ExtendedFact]
-    public Task A_wiped_replica_that_lists_itself_waits_while_its_seed_is_down_and_a_voter_calls_it() =>
-        AssertWipedReplicaWaitsAsync(restartsSeed: false);
+    [ExtendedTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_wiped_founder_that_only_a_voter_knows_creates_no_cluster(bool restartsSeed)
+    {
+        _settings = "initial-voters = [2.1]";
+        await StartAsync(1, seeds: [1], options: null);
+        await BootstrapAsync(2, seeds: [1], listsItself: true);
+        await ReadyAsync(3, seeds: [1]);
+        await StopAsync(1, 2);
+        Directory.Delete(Path.Combine(_data, "2.1"), recursive: true);
+        if (restartsSeed)
+        {
+            await StartAsync(1, seeds: [1], options: null);
+        }
 
-    [ExtendedFact]
-    public Task It_also_waits_if_its_seed_has_formed_a_new_akka_cluster_without_that_voter() =>
-        AssertWipedReplicaWaitsAsync(restartsSeed: true);
+        var wiped = PaxiExtension.Get(await StartAsync(2, seeds: [1], OptionsOf(2, listsItself: true)));
+
+        await UntilNotReadyAsync(wiped, "has lost the journal");
+        Assert.False(await wiped.BootstrapAsync(s_timeout));
+    }
 
     [Fact]
     public async Task The_only_seed_node_waits_for_its_initial_voters_even_if_it_lists_itself()
@@ -78,17 +98,17 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
     {
         _protocol = "wpaxos";
         _settings = "grid.fz = 1, initial-voters = [2.1, 3.1, 4.1]";
-        await (await StartAllAsync())[0].SetAsync("k", "v");
+        await StartAsync(1, seeds: [1], options: null);
+        var clients = await Task.WhenAll(
+            BootstrapAsync(2, seeds: [1]), ReadyAsync(3, seeds: [1]), ReadyAsync(4, seeds: [1]));
+        await clients[0].SetAsync("k", "v");
         await StopAsync(1, 2, 3, 4);
         Array.Copy(_ports, 4, _ports, 1, 3);
 
-        Assert.Equal("v", await (await StartAllAsync())[1].GetStringAsync("k"));
+        await StartAsync(1, seeds: [1], options: null);
+        clients = await Task.WhenAll(ReadyAsync(2, seeds: [1]), ReadyAsync(3, seeds: [1]), ReadyAsync(4, seeds: [1]));
 
-        async Task<PaxiClient[]> StartAllAsync()
-        {
-            await StartAsync(1, seeds: [1], options: null);
-            return await Task.WhenAll(ReadyAsync(2, seeds: [1]), ReadyAsync(3, seeds: [1]), ReadyAsync(4, seeds: [1]));
-        }
+        Assert.Equal("v", await clients[1].GetStringAsync("k"));
     }
 
     [Fact]
@@ -124,7 +144,7 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
     [InlineData(true, new[] { 1 }, true, new[] { 1 })]
     [InlineData(false, new[] { 1, 2 }, false, new[] { 2, 1 })]
     [InlineData(true, new[] { 1, 2 }, true, new[] { 1, 2 })]
-    public async Task Two_replicas_that_may_bootstrap_and_start_together_form_one_cluster(
+    public async Task Two_replicas_with_journals_in_memory_that_start_together_form_one_cluster(
         bool firstListsItself, int[] firstSeeds, bool secondListsItself, int[] secondSeeds)
     {
         _gate = ShortGate;
@@ -171,7 +191,7 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
     [Fact]
     public async Task A_copy_is_refused_while_the_original_runs_and_moves_even_if_its_seed_is_down()
     {
-        await ReadyAsync(1, seeds: [1], listsItself: true);
+        await BootstrapAsync(1, seeds: [1], listsItself: true);
         await ReadyAsync(2, seeds: [1]);
         await StopAsync(2);
         var copy = Path.Combine(_data, "copy");
@@ -204,23 +224,6 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
     private static async Task AssertRefusedAsync(Task start, string reason) => Assert.Contains(
         reason, (await Assert.ThrowsAsync<ConfigurationException>(() => start)).Message, StringComparison.Ordinal);
 
-    private async Task AssertWipedReplicaWaitsAsync(bool restartsSeed)
-    {
-        await StartAsync(1, seeds: [1], options: null);
-        await ReadyAsync(2, seeds: [1], listsItself: true);
-        await ReadyAsync(3, seeds: [1]);
-        await StopAsync(1, 2);
-        if (restartsSeed)
-        {
-            await StartAsync(1, seeds: [1], options: null);
-        }
-
-        var start = await BeginEmptyStartAsync(2, listsItself: true);
-
-        await UntilNotReadyAsync(PaxiOf(2), "replica 3.1 takes it for a member of a running cluster", start);
-        Assert.False(start.IsCompleted);
-    }
-
     /// <summary>Returns the start of the host once its replica has opened an empty journal.</summary>
     private async Task<Task> BeginEmptyStartAsync(ushort zone, bool listsItself)
     {
@@ -251,6 +254,14 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
             Settings = $"data = {HoconValues.Quote(data ?? _data)}, client.timeout = 90s\n{_settings}",
             Store = store,
         };
+    }
+
+    private async Task<PaxiClient> BootstrapAsync(ushort zone, int[] seeds, bool listsItself = false)
+    {
+        var paxi = PaxiExtension.Get(await StartAsync(zone, seeds, OptionsOf(zone, listsItself)));
+        Assert.True(await paxi.BootstrapAsync(s_timeout));
+        await paxi.WhenReadyAsync().WaitAsync(s_timeout);
+        return paxi.Client;
     }
 
     private async Task<PaxiClient> ReadyAsync(

@@ -549,7 +549,8 @@ public sealed class BackupTests
         await using var cluster = new TestCluster(3, "algorithm = dynamo");
         var file = Path.Combine(cluster.Directory, "keys.backup");
         await File.WriteAllTextAsync(file, "earlier");
-        await cluster.StartAsync(2, 3);
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.AbortAsync(1);
 
         Assert.Equal(
             "1 paxi backup: failed, without effect: too few replicas listed their keys: dynamo needs more replicas; missing are 1.1; "

@@ -28,8 +28,10 @@ public sealed class ConnectionStringTests
         await using var restricted = Connect(new() { ConnectionString = $"{contact},learn-members=false" });
         PaxiClient[] learning = [byString, byWrongId, byFile];
         var early = Task.WhenAll(learning.Append(restricted).Select(static client => client.SetAsync("k", "early")));
-        await cluster.StartAsync(1, 2);
+        await cluster.StartAsync(1, 2, 3);
         await early;
+        await cluster.UntilLedAsync();
+        await cluster.AbortAsync(3);
 
         var moved = new ReplicaAddress(lost.Id, lost.Remote.WithPort(TestKit.FreePorts.Take(1)[0]), null);
         var own = MachineSettings.Load(null, new SettingsOverrides { Data = cluster.Data });

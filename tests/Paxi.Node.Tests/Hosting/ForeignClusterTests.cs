@@ -58,34 +58,39 @@ public sealed class ForeignClusterTests
 
     /// <summary>
     /// A single replica runs at the address of 1.3 of a larger cluster, which dials it during each commit of its
-    /// bootstrap and afterwards.
+    /// start and afterwards. With the ID 1.3, it can only have created its cluster while the larger one was down.
     /// </summary>
     [Fact]
     public async Task A_larger_cluster_stops_only_a_cluster_that_consists_of_its_own_replicas()
     {
         await using var larger = new TestCluster(3, "journal = memory\n epochs.beat-interval = 50ms");
-        await larger.StartAsync(1, 2);
+        var (address, file) = (larger.Settings.Replicas[2].Remote, Path.Combine(larger.Directory, "single.hocon"));
+        await using (var earlier = Single("1.3", out _, isStepped: false))
+        {
+            await earlier.StartAsync(CancellationToken.None);
+            await larger.BootstrapAsync(earlier);
+            await earlier.StopAsync();
+        }
+
+        await larger.StartAsync(1, 2, 3);
         await larger.UntilLedAsync();
 
         // The third address is a seed, whose Akka.Cluster they would join if they had none.
-        await larger.UntilMembersAsync(2, "1.1:Up 1.2:Up");
-        var address = larger.Settings.Replicas[2].Remote;
-        var file = Path.Combine(larger.Directory, "single.hocon");
+        await larger.UntilMembersAsync(2, "1.1:Up 1.2:Up 1.3:Up");
+        await larger.StopAsync(3);
 
         foreach (var (id, expected) in new[] { ("2.1", ReplicaState.Running), ("1.3", ReplicaState.Starting) })
         {
-            await File.WriteAllTextAsync(file, $"paxi.address.\"{id}\" = \"{address}\"");
-            var single = Deployment.Of(PaxiSettings.Load(file, new SettingsOverrides { Data = larger.Data }));
-            var self = single.Settings.Replicas[0];
-            var store = new SteppedJournal(NodeStores.Open(single, [self])[0]);
-            await using var node = new ReplicaNode(single, self, store, larger.Console);
+            await using var node = Single(id, out var store, isStepped: true);
             await node.StartAsync(CancellationToken.None);
+            var request = larger.BootstrapAsync(node);
             for (var stepsLeft = 7; stepsLeft >= 0; stepsLeft--)
             {
                 await UntilDialledAsync(node, messages: 12);
                 store.Step(isLast: stepsLeft == 0);
             }
 
+            await request;
             await larger.UntilAsync($"{id} has bootstrapped and is {expected}", async () =>
                 await node.StatusAsync(CancellationToken.None) is var status
                 && status.Find("epochs", "epoch") == "1" && status.State == expected);
@@ -95,7 +100,16 @@ public sealed class ForeignClusterTests
             await node.StopAsync();
         }
 
-        // Both replicas send their identity in every interval to a voter that has never joined.
+        ReplicaNode Single(string id, out SteppedJournal store, bool isStepped)
+        {
+            File.WriteAllText(file, $"paxi.address.\"{id}\" = \"{address}\"");
+            var single = Deployment.Of(PaxiSettings.Load(file, new SettingsOverrides { Data = larger.Data }));
+            var self = single.Settings.Replicas[0];
+            store = new SteppedJournal(NodeStores.Open(single, [self])[0]);
+            store.Step(isLast: !isStepped);
+            return new ReplicaNode(single, self, store, larger.Console);
+        }
+
         async Task UntilDialledAsync(ReplicaNode node, int messages)
         {
             var enough = await RefusedAsync(node) + messages;
@@ -118,8 +132,9 @@ public sealed class ForeignClusterTests
     public async Task A_lost_voter_is_replaced_although_another_cluster_has_its_address()
     {
         await using var ours = new TestCluster(3, "journal = memory\n epochs.beat-interval = 100ms");
-        await ours.StartAsync(1, 2);
+        await ours.StartAsync(1, 2, 3);
         await ours.UntilLedAsync();
+        await ours.AbortAsync(3);
         var (seed, lost) = (ours.Settings.Replicas[0].Rest!, ours.Settings.Replicas[2]);
         await using var theirs = new TestCluster(1, "journal = memory", lastPort: lost.Remote.Port);
         await theirs.StartAsync(1);

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
-using Akka.Cluster;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
@@ -15,13 +14,16 @@ namespace Paxi.Node.Tests.Hosting;
 [Trait("Category", "processes")]
 public sealed class FormationTests
 {
+    private const string Settings = "epochs.beat-interval = 100ms";
+
     /// <summary>A machine without power refuses no connection, so the lost replica is a silent listener.</summary>
     [Theory]
     [InlineData(1, 2, 3)]
     [InlineData(3, 1, 2)]
     public async Task A_majority_forms_the_cluster(int lost, int first, int second)
     {
-        await using var cluster = new TestCluster(3, "journal = memory\n epochs.beat-interval = 100ms");
+        await using var cluster = new TestCluster(3, Settings);
+        await CreateAndStopAsync(cluster);
         using var silent = new TcpListener(IPAddress.Loopback, cluster.Settings.Replicas[lost - 1].Remote.Port!.Value);
         silent.Start();
 
@@ -34,7 +36,8 @@ public sealed class FormationTests
     [Fact]
     public async Task A_majority_waits_for_a_voter_that_fell_silent_until_its_port_is_closed()
     {
-        await using var cluster = new TestCluster(3, "journal = memory\n epochs.beat-interval = 100ms");
+        await using var cluster = new TestCluster(3, Settings);
+        await CreateAndStopAsync(cluster);
         var (first, second) = (cluster.Settings.Replicas[0].Remote, cluster.Settings.Replicas[1].Remote);
         var paused = ActorSystem.Create(first.System, ConfigurationFactory
             .ParseString($"akka.remote.dot-netty.tcp.port = {first.Port}")
@@ -61,17 +64,17 @@ public sealed class FormationTests
     [Fact]
     public async Task A_replacement_that_knows_no_seed_node_votes()
     {
-        await using var cluster = new TestCluster(3, "journal = memory\n epochs.beat-interval = 100ms");
+        await using var cluster = new TestCluster(3, Settings);
+        await CreateAndStopAsync(cluster);
         await cluster.StartAsync(2, 3);
-        var second = Cluster.Get(cluster[2].System);
-        second.Join(second.SelfAddress);
         await cluster.UntilLedAsync();
         await cluster.UntilMembersAsync(2, "1.2:Up 1.3:Up");
         var (old, port) = (cluster.Settings.Replicas[0].Remote.Port, TestKit.FreePorts.Take(1)[0]);
         var text = await File.ReadAllTextAsync(cluster.ConfigurationFile);
         await File.WriteAllTextAsync(
             cluster.ConfigurationFile, text.Replace($":{old}\"", $":{port}\"", StringComparison.Ordinal));
-        var settings = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None);
+        var empty = new SettingsOverrides { Data = Path.Combine(cluster.Directory, "replacement") };
+        var settings = PaxiSettings.Load(cluster.ConfigurationFile, empty);
         var self = settings.Replicas[0];
         var alone = new StartPlan(new(StartStep.FromList, AsksForVote: true), settings.Ids)
         {
@@ -92,6 +95,12 @@ public sealed class FormationTests
             await stop.CancelAsync();
             Assert.Equal(0, await run);
         }
+    }
+
+    private static async Task CreateAndStopAsync(TestCluster cluster)
+    {
+        await cluster.StartAsync(1, 2, 3);
+        await Task.WhenAll(cluster.AbortAsync(1), cluster.AbortAsync(2), cluster.AbortAsync(3));
     }
 
     /// <summary>Tells each node once that it is in no cluster, and then only records the questions.</summary>

@@ -19,6 +19,7 @@ public sealed class RoleStartTests
         var store = new ObservedJournal(NodeStores.Open(deployment, [self])[0]);
         await using var node = new ReplicaNode(deployment, self, store, cluster.Console);
         await node.StartAsync(CancellationToken.None);
+        await cluster.BootstrapAsync(node);
         await cluster.UntilAsync("the roles read the journal", () => Task.FromResult(!store.WereInline.IsEmpty));
         await node.StopAsync();
 

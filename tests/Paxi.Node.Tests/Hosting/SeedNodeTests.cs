@@ -101,14 +101,16 @@ public sealed class SeedNodeTests : IAsyncLifetime
 
     private string WithHttp(string settings) => $"{settings}\npaxi.http-address = \"http://{Key.Authority}\"";
 
-    private Task StartTwoAsync(string shared, string member = "")
+    private async Task StartTwoAsync(string shared, string member = "")
     {
-        Start(1, seeds: [1], shared, bootstrap: "on");
+        Start(1, seeds: [1], shared);
         Start(2, seeds: [1], member);
-        return UntilPrintedAsync(2, "votes:");
+        var founder = AtOption.Choose($"127.0.0.1:{_ports[1]}", null, null)!;
+        Assert.True((await BootstrapClient.RunAsync(founder, s_timeout, CancellationToken.None)).IsCreated);
+        await UntilPrintedAsync(2, "votes:");
     }
 
-    private void Start(int zone, int[] seeds, string more = "", string? bootstrap = null)
+    private void Start(int zone, int[] seeds, string more = "")
     {
         var list = string.Join(',', seeds.Select(seed => $"\"akka.tcp://paxi@localhost:{_ports[seed]}\""));
         var settings = PaxiSettings.Parse("node.hocon", $$"""

@@ -46,11 +46,13 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public ConnectionBudget? Budget { get; init; }
 
+    /// <summary>Whether the cluster is created when all listed nodes run for the first time.</summary>
+    public bool Bootstraps { get; init; } = true;
+
     public ReplicaNode this[int node] => _nodes[node];
 
     public static ReplicaId Id(int node) => new(1, (ushort)node);
 
-    /// <summary>Creates the cluster when all listed nodes run for the first time, as an operator would.</summary>
     public Task StartAsync(params int[] nodes) => StartAsync(Settings, nodes);
 
     /// <summary>Nodes whose file differs from that of the others.</summary>
@@ -68,14 +70,19 @@ internal sealed class TestCluster : IAsyncDisposable
 
         // Replicas with journals in memory need no request.
         var areAllRunning = !settings.Ids.Except(_nodes.Values.Select(static node => node.Id)).Any();
-        if (areAllRunning && !_hasBootstrapped && settings.Journal != JournalKind.Memory)
+        if (Bootstraps && areAllRunning && !_hasBootstrapped && settings.Journal != JournalKind.Memory)
         {
             _hasBootstrapped = true;
-            await BootstrapAsync(this[nodes[0]]);
+
+            // The later requests only wait until each node has stored the first epoch, so that a test may stop any.
+            foreach (var node in _nodes.Values)
+            {
+                await BootstrapAsync(node);
+            }
         }
     }
 
-    /// <summary>Waits until the node's cluster exists. The request does not depend on the node's access rules.</summary>
+    /// <summary>Waits until the node's cluster exists. The node's access rules do not apply.</summary>
     public async Task BootstrapAsync(ReplicaNode node)
     {
         var replica = await node.System.ActorSelection("/user/replica").ResolveOne(Patience);

@@ -10,6 +10,7 @@ using Paxi.Actors.Hosting;
 using Paxi.Node.Tests.Hosting;
 using Paxi.Protocols;
 using Paxi.Remoting.Text;
+using Paxi.Tests;
 
 namespace Paxi.Node.Tests.Starts;
 
@@ -18,7 +19,7 @@ internal sealed class EmbeddedMachine(ReplicaId id, string data) : Machine(id, d
 {
     private const string SystemName = "shop";
 
-    /// <summary>With a short gate, nodes reconnect sooner, and an empty one listens for less time.</summary>
+    /// <summary>With a short gate, nodes reconnect sooner.</summary>
     private const string AkkaSettings = """
         akka { loglevel = INFO, stdout-loglevel = OFF, loggers = [], log-dead-letters = off }
         akka.cluster { downing-provider-class = "", log-info = off }
@@ -33,6 +34,9 @@ internal sealed class EmbeddedMachine(ReplicaId id, string data) : Machine(id, d
     public override bool HasEnded => _host is not null && Run.IsFaulted;
 
     private bool HasStarted => _host is not null && Run.IsCompletedSuccessfully;
+
+    /// <summary>The start of the host does not complete while its replica waits for seed nodes.</summary>
+    private bool HasReplica => HasStarted || HasLogged("waits for a cluster");
 
     private ActorSystem System => _host!.Services.GetRequiredService<ActorSystem>();
 
@@ -79,6 +83,14 @@ internal sealed class EmbeddedMachine(ReplicaId id, string data) : Machine(id, d
     }
 
     public override async Task<bool> IsReadyAsync() => HasStarted && await Extension.WhyNotReadyAsync() is null;
+
+    public override async Task<string?> WhyNotReadyAsync() => HasReplica ? await Extension.WhyNotReadyAsync() : null;
+
+    public override async Task<bool> BootstrapAsync(TimeSpan? timeout = null)
+    {
+        await new Polling(Timeout) { GivesUp = () => HasEnded }.UntilAsync(() => HasReplica, $"{Id} starts");
+        return await Extension.BootstrapAsync(timeout ?? Timeout);
+    }
 
     public override Task PutAsync(string key, string value) => Extension.Client.SetAsync(key, value);
 

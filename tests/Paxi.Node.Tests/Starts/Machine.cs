@@ -2,6 +2,7 @@ using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Tests.Hosting;
+using Paxi.Remoting.Discovery;
 using Paxi.TestKit;
 
 namespace Paxi.Node.Tests.Starts;
@@ -41,6 +42,8 @@ internal abstract class Machine(ReplicaId id, string data)
     /// <summary>Fails if the latest start does.</summary>
     protected Task Run { get; private set; } = Task.CompletedTask;
 
+    private string Volume => $"{data}-volume";
+
     /// <summary>Stops the previous run, and begins a new one without waiting for it.</summary>
     public async Task StartAsync(Setup setup)
     {
@@ -59,6 +62,20 @@ internal abstract class Machine(ReplicaId id, string data)
         Directory.Delete(data, recursive: true);
     }
 
+    /// <summary>Stops the machine, and hides its data, as if its volume were missing at the next start.</summary>
+    public async Task UnmountAsync()
+    {
+        await StopAsync();
+        Directory.Move(data, Volume);
+    }
+
+    /// <summary>Stops the machine, and undoes <see cref="UnmountAsync"/>.</summary>
+    public async Task MountAsync()
+    {
+        await WipeAsync();
+        Directory.Move(Volume, data);
+    }
+
     /// <summary>Takes effect at the next start.</summary>
     public void ChangeAddress() => Port = FreePorts.Take(1)[0];
 
@@ -68,6 +85,14 @@ internal abstract class Machine(ReplicaId id, string data)
     public virtual Task<string?> WhyStoppedAsync() => Task.FromResult(Refusal);
 
     public abstract Task<bool> IsReadyAsync();
+
+    /// <summary>The reason of a failed health check; null if the check passes or gets no answer.</summary>
+    public abstract Task<string?> WhyNotReadyAsync();
+
+    /// <summary>Requests a new cluster at this machine.</summary>
+    /// <returns>False if the cluster existed before.</returns>
+    /// <exception cref="TimeoutException">The message says what is missing.</exception>
+    public abstract Task<bool> BootstrapAsync(TimeSpan? timeout = null);
 
     public async Task<bool> VotesAsync() => await IsReadyAsync() && (await VotersAsync())?.Contains(id) == true;
 
@@ -89,10 +114,11 @@ internal abstract class Machine(ReplicaId id, string data)
     /// <summary>The value of a shared setting with which the replica runs; null for the default.</summary>
     public async Task<string?> SettingAsync(string key)
     {
-        using var json = JsonDocument.Parse(
-            await DescribeClusterAsync() ?? throw new InvalidOperationException($"{id} does not answer"));
+        using var json = JsonDocument.Parse(await RequireDescriptionAsync());
         return json.RootElement.GetProperty("settings").TryGetProperty(key, out var value) ? value.GetString() : null;
     }
+
+    public async Task<ulong> ClusterIdAsync() => ClusterInfo.Parse(await RequireDescriptionAsync())!.Deployment;
 
     public abstract Task PutAsync(string key, string value);
 
@@ -106,4 +132,7 @@ internal abstract class Machine(ReplicaId id, string data)
 
     /// <summary>The JSON that the replica gives to clients and joining nodes; null if it does not answer.</summary>
     protected abstract Task<string?> DescribeClusterAsync();
+
+    private async Task<string> RequireDescriptionAsync() =>
+        await DescribeClusterAsync() ?? throw new InvalidOperationException($"{id} does not answer");
 }

@@ -1,5 +1,9 @@
+using System.Globalization;
+using System.Net;
+using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Cli;
 using Paxi.Node.Hosting;
 using Paxi.Node.Tests.Hosting;
 using Paxi.TestKit;
@@ -23,6 +27,37 @@ internal sealed class ServerMachine(ReplicaId id, string data) : Machine(id, dat
     public override Task StopAsync() => Interlocked.Exchange(ref _stop, null)?.Invoke() ?? Task.CompletedTask;
 
     public override async Task<bool> IsReadyAsync() => await ProbeAsync("/health") is not null;
+
+    public override async Task<string?> WhyNotReadyAsync()
+    {
+        using var timeout = new CancellationTokenSource(s_probeTimeout);
+        try
+        {
+            using var answer = await s_http.GetAsync(new Uri(_rest, "/health"), timeout.Token);
+            return answer.StatusCode == HttpStatusCode.ServiceUnavailable
+                ? await answer.Content.ReadAsStringAsync(timeout.Token)
+                : null;
+        }
+        catch (Exception fault) when (Polling.IsNoAnswer(fault))
+        {
+            return null;
+        }
+    }
+
+    public override async Task<bool> BootstrapAsync(TimeSpan? timeout = null)
+    {
+        using var output = new MemoryStream();
+        using var error = new StringWriter();
+        var seconds = (timeout ?? Timeout).TotalSeconds.ToString(CultureInfo.InvariantCulture);
+        var context = new CliContext(output, error, Stream.Null, false, static () => 80)
+        {
+            OpenCluster = static _ => throw new NotSupportedException(),
+        };
+        var status = await PaxiCommandLine.RunAsync(
+            ["bootstrap", "--at", _rest.Authority, "--timeout", seconds, "--json"], context, CancellationToken.None);
+        using var json = status == 0 ? JsonDocument.Parse(output.ToArray()) : throw new TimeoutException($"{error}");
+        return json.RootElement.GetProperty("created").GetBoolean();
+    }
 
     public override async Task PutAsync(string key, string value)
     {

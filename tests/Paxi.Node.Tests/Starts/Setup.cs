@@ -16,9 +16,6 @@ internal sealed record Setup
     /// <summary>The content of the section <c>paxi</c>.</summary>
     public string Settings { get; init; } = "";
 
-    /// <summary><c>--bootstrap on</c>. An application has only the setting, which is on by default.</summary>
-    public bool RequestsBootstrap { get; init; }
-
     /// <summary>The address of <c>--join</c>. An application sets <c>Joins</c>, and adds it to any seeds.</summary>
     public Machine? JoinsThrough { get; init; }
 

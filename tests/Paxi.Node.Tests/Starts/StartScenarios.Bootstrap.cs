@@ -3,28 +3,100 @@ using Xunit;
 
 namespace Paxi.Node.Tests.Starts;
 
-/// <content>When empty nodes bootstrap a cluster, and when they must not.</content>
+/// <content>Only a request creates a cluster, and only if all founders are running and empty.</content>
 public abstract partial class StartScenarios
 {
-    [Fact]
-    public async Task A_second_seed_node_does_not_bootstrap_alone()
+    private const string HasLostJournal = "has lost the journal";
+
+    [Theory]
+    [InlineData(false)]
+    [ExtendedData(true)]
+    public async Task Founders_without_their_volumes_wait_and_serve_the_old_data_once_those_are_back(
+        bool listsAddresses)
     {
-        var (first, second) = (Add(1), Add(2));
-        var setup = new Setup { Seeds = [first, second], RequestsBootstrap = true };
+        var founders = AddZones(2);
+        var setup = listsAddresses ? new Setup { Listed = founders } : Together(founders);
+        await BootstrapAsync(setup, founders);
 
-        await second.StartAsync(setup);
+        await Task.WhenAll(founders.Select(static founder => founder.UnmountAsync()));
+        await StartAsync(setup, founders);
+        await UntilWaitingForRequestAsync(founders);
 
-        await UntilHeldBackAsync(
-            second,
-            () => Task.FromResult(second.HasLogged("waits for a cluster") || second.HasLogged("still waiting")),
-            "waits for a cluster");
+        await Task.WhenAll(founders.Select(static founder => founder.MountAsync()));
+        await RunAsync(setup, founders);
+        Assert.Equal(Value, await founders[1].GetAsync(Key));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_first_founder_waits_alone_and_so_does_a_request(bool listsAddresses)
+    {
+        var (first, late) = (Add(1), Add(2));
+        var setup = listsAddresses ? new Setup { Listed = [first, late] } : Together(first, late);
+        var missing = listsAddresses ? $"no such report from {late.Id}" : $":{late.Port}";
+
         await first.StartAsync(setup);
-        await UntilVotingAsync(first, second);
-        await UntilVotersAsync(first, first, second);
+
+        await UntilHealthReportsAsync(first, NextStep);
+        await UntilHeldBackAsync(
+            first,
+            async () => Has(
+                (await Assert.ThrowsAsync<TimeoutException>(() => first.BootstrapAsync(s_shortWait))).Message, missing),
+            $"names {late.Id} when a request times out");
+
+        var request = first.BootstrapAsync();
+        await late.StartAsync(setup);
+        Assert.True(await request);
+        await UntilVotingAsync(first, late);
     }
 
     [Fact]
-    public async Task Seed_nodes_bootstrap_together_and_an_empty_or_removed_one_gets_no_vote_by_restarting()
+    public async Task Concurrent_requests_create_one_cluster_and_a_later_one_changes_nothing()
+    {
+        var seeds = AddZones(2);
+        await StartAsync(Together(seeds), seeds);
+
+        Assert.Contains(true, await Task.WhenAll(seeds.Select(static seed => seed.BootstrapAsync())));
+
+        await UntilVotingAsync(seeds);
+        await seeds[0].PutAsync(Key, Value);
+        var cluster = await seeds[0].ClusterIdAsync();
+        foreach (var seed in seeds)
+        {
+            Assert.False(await seed.BootstrapAsync());
+            Assert.Equal((cluster, Value), (await seed.ClusterIdAsync(), await seed.GetAsync(Key)));
+        }
+    }
+
+    [Fact]
+    public async Task A_single_initial_voter_needs_no_other_seed_node()
+    {
+        var (other, founder) = (Add(1), Add(2));
+        var setup = Together(founder, other).With($"initial-voters = [\"{founder.Id}\"]");
+        await BootstrapAsync(setup, founder);
+
+        await RunAsync(setup, other);
+
+        Assert.Equal(Value, await other.GetAsync(Key));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [ExtendedData(false)]
+    public async Task A_replica_that_lists_only_itself_waits_for_a_request(bool isSeedNode)
+    {
+        var only = Add(1);
+        await only.StartAsync(new Setup { Listed = [only], Seeds = isSeedNode ? [only] : [] });
+        await UntilWaitingForRequestAsync(only);
+
+        Assert.True(await only.BootstrapAsync());
+
+        await UntilVotingAsync(only);
+    }
+
+    [Fact]
+    public async Task An_empty_seed_node_replaces_its_predecessor_but_a_removed_one_gets_no_vote_by_restarting()
     {
         var seeds = AddZones(3);
         var (first, second, third) = (seeds[0], seeds[1], seeds[2]);
@@ -33,7 +105,7 @@ public abstract partial class StartScenarios
 
         await StopAsync(seeds);
         await first.WipeAsync();
-        await first.StartAsync(setup with { RequestsBootstrap = true });
+        await first.StartAsync(setup);
         await UntilItExplainsAsync(first, "needs every seed node");
         await StartAsync(setup, second, third);
         await UntilVotingAsync(seeds);
@@ -53,65 +125,59 @@ public abstract partial class StartScenarios
     }
 
     [Fact]
-    public async Task Rebuilt_seed_nodes_do_not_bootstrap_beside_a_member_even_after_it_has_stopped()
+    public async Task A_request_to_rebuilt_seed_nodes_beside_a_member_changes_nothing()
     {
         Machine[] seeds = [Add(1), Add(2)];
         var member = Add(3);
-        var setup = Together(seeds) with { RequestsBootstrap = true };
+        var setup = Together(seeds);
         await BootstrapAsync(setup, [.. seeds, member]);
+        await UntilVotersAsync(member, [.. seeds, member]);
 
         await WipeAsync(seeds);
         await StartAsync(setup, seeds);
-        await UntilRefusalIsRecordedAsync(seeds);
-
-        await StopAsync([member, .. seeds]);
-        await StartAsync(setup, seeds);
-        await UntilRefusalIsRecordedAsync(seeds);
-    }
-
-    [ExtendedFact]
-    public async Task Rebuilt_seed_nodes_join_through_a_member_after_their_refusal()
-    {
-        var all = AddZones(5);
-        var seeds = all[..2];
-        var setup = Together(seeds) with { RequestsBootstrap = true };
-        await BootstrapAsync(setup, all);
-        await UntilVotersAsync(all[2], all);
-        await WipeAsync(seeds);
-        await StartAsync(setup, seeds);
-        await UntilRefusalIsRecordedAsync(seeds);
-        await StopAsync(seeds);
 
         foreach (var seed in seeds)
         {
-            await RunAsync(Together(seeds) with { JoinsThrough = all[2] }, seed);
+            await UntilHealthReportsAsync(seed, HasLostJournal);
+            Assert.False(await seed.BootstrapAsync());
+            Assert.False(await seed.IsReadyAsync());
+        }
+    }
+
+    [ExtendedFact]
+    public async Task Rebuilt_seed_nodes_get_their_votes_back_from_a_majority_of_members()
+    {
+        var all = AddZones(5);
+        var seeds = all[..2];
+        var setup = Together(seeds);
+        await BootstrapAsync(setup, all);
+        await Task.WhenAll(all.Select(machine => UntilVotersAsync(machine, all)));
+        await WipeAsync(seeds);
+
+        await RunAsync(setup, seeds);
+
+        foreach (var seed in seeds)
+        {
             Assert.Equal(Value, await seed.GetAsync(Key));
         }
     }
 
-    [Theory]
-    [InlineData(true)]
-    [ExtendedData(false)]
-    public async Task A_lone_seed_node_bootstraps_once_and_later_only_joins(bool requestsBootstrap)
+    [Fact]
+    public async Task A_rebuilt_lone_seed_node_waits_for_its_members_and_gets_its_vote_back()
     {
         var (seed, second, third) = (Add(1), Add(2), Add(3));
-        var lone = new Setup { Seeds = [seed], Protocol = "raft", RequestsBootstrap = requestsBootstrap };
-        var member = lone with { InheritsProtocol = true, RequestsBootstrap = false };
-        await RunAsync(lone, seed);
+        var lone = new Setup { Seeds = [seed], Protocol = "raft" };
+        var member = lone with { InheritsProtocol = true };
+        await BootstrapAsync(lone, seed);
         await RunMembersAsync();
-        await second.PutAsync(Key, Value);
 
+        await StopAsync(second, third);
         await seed.WipeAsync();
         await seed.StartAsync(lone);
-        await UntilRefusalIsRecordedAsync(seed);
+        await UntilWaitingForRequestAsync(seed);
 
-        await StopAsync(seed, second, third);
-        await seed.StartAsync(lone);
-        await UntilRefusalIsRecordedAsync(seed);
-
-        await seed.StopAsync();
         await RunMembersAsync();
-        await RunAsync(lone with { Seeds = [seed, second] }, seed);
+        await UntilVotingAsync(seed);
         Assert.Equal(Value, await seed.GetAsync(Key));
 
         async Task RunMembersAsync()
@@ -120,6 +186,7 @@ public abstract partial class StartScenarios
             await third.StartAsync(member with { Listed = [third] });
             await UntilVotingAsync(second, third);
             await UntilVotersAsync(second, seed, second, third);
+            await UntilVotersAsync(third, seed, second, third);
         }
     }
 
@@ -139,13 +206,23 @@ public abstract partial class StartScenarios
     private static Setup FaultTolerantGrid(Machine[] seeds) =>
         new() { Seeds = seeds, Protocol = "wpaxos", Settings = "grid.fz = 1" };
 
-    /// <summary>Waits until each empty seed node has reported a running cluster, and has recorded that.</summary>
-    private async Task UntilRefusalIsRecordedAsync(params Machine[] seeds)
+    private Task UntilHealthReportsAsync(Machine machine, string text) => UntilHeldBackAsync(
+        machine, async () => Has(await machine.WhyNotReadyAsync(), text), $"fails its health check with '{text}'");
+
+    /// <summary>
+    /// Waits until the replicas of the founders run and name the next step. They warn only after several heartbeats,
+    /// by which time a cluster that needed no request would exist.
+    /// </summary>
+    private async Task UntilWaitingForRequestAsync(params Machine[] founders)
     {
-        foreach (var seed in seeds)
+        foreach (var founder in founders)
         {
-            await UntilItExplainsAsync(seed, IsCalled);
-            await UntilHeldBackAsync(seed, () => Task.FromResult(File.Exists(seed.RefusalFile)), "records its refusal");
+            await UntilHeldBackAsync(
+                founder,
+                () => Task.FromResult(
+                    founder.Warnings.Any(static line => Has(line, NextStep) && !Has(line, "At present"))),
+                "warns that it waits for a request");
+            await UntilHealthReportsAsync(founder, "check that its volume is mounted");
         }
     }
 }

@@ -12,7 +12,9 @@ public abstract partial class StartScenarios : IAsyncLifetime
 {
     private protected const string Key = "k";
     private protected const string Value = "kept";
-    private protected const string IsCalled = "a member of a running cluster";
+    private const string NextStep = "run `paxi bootstrap`";
+
+    private static readonly TimeSpan s_shortWait = TimeSpan.FromMilliseconds(200);
 
     private readonly string _disks = Directory.CreateTempSubdirectory("paxi-starts-").FullName;
     private readonly List<Machine> _machines = [];
@@ -31,8 +33,7 @@ public abstract partial class StartScenarios : IAsyncLifetime
     }
 
     /// <summary>The setup of seed nodes that bootstrap together, and of the nodes that join them.</summary>
-    private protected static Setup Together(params Machine[] seeds) =>
-        new() { Seeds = seeds, Settings = "initial-voters = seed-nodes" };
+    private protected static Setup Together(params Machine[] seeds) => new() { Seeds = seeds };
 
     private protected static Task StartAsync(Setup setup, params Machine[] machines) =>
         Task.WhenAll(machines.Select(machine => machine.StartAsync(setup)));
@@ -55,10 +56,12 @@ public abstract partial class StartScenarios : IAsyncLifetime
     /// <summary>Adds one machine in each of the first zones.</summary>
     private protected Machine[] AddZones(int count) => [.. Enumerable.Range(1, count).Select(zone => Add(zone))];
 
-    /// <summary>Starts a new cluster, and stores <see cref="Value"/> in it.</summary>
+    /// <summary>Creates a cluster at the first machine, and stores <see cref="Value"/> in it.</summary>
     private protected async Task BootstrapAsync(Setup setup, params Machine[] machines)
     {
-        await RunAsync(setup with { RequestsBootstrap = true }, machines);
+        await StartAsync(setup, machines);
+        Assert.True(await machines[0].BootstrapAsync());
+        await UntilVotingAsync(machines);
         await UntilVotersAsync(machines[0], machines);
         await machines[0].PutAsync(Key, Value);
     }
