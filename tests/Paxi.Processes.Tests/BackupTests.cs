@@ -57,7 +57,7 @@ public sealed class BackupTests
     [ExtendedData("wpaxos", 1, 2)]
     public async Task A_survivor_without_a_quorum_is_saved_and_restored(string algorithm, int nodes, int survivor)
     {
-        await using var old = new ProcessCluster(3, algorithm: algorithm, nodes: nodes);
+        await using var old = new ProcessCluster(3, "grid.fz = 0", algorithm: algorithm, nodes: nodes);
         await using var young = new ProcessCluster(1);
         await Task.WhenAll(old.StartAllAsync(), young.StartAllAsync());
         await old.PutAsync(0, "account", "100");

@@ -101,7 +101,7 @@ public sealed class BulkLoadTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public void A_lost_prepare_is_repeated_on_a_saturated_link()
     {
-        Start("wpaxos", [1, 1], "");
+        Start("wpaxos", [1, 1], "grid.fz = 0");
         var (loader, client) = (ClientAt(_leader), _cluster.AddClient([_leader]));
         Limit(megabits: 2);
         var load = new TimedLoad(_cluster, loader, _ => SmallWrite(loader, 0) with { Value = new byte[22_000] });
@@ -148,7 +148,7 @@ public sealed class BulkLoadTests(ITestOutputHelper output) : IDisposable
     public void A_burst_in_one_zone_does_not_stop_new_keys(string protocol, int voteMs)
     {
         const int Keys = 300;
-        Start(protocol, [2, 1], "");
+        Start(protocol, [2, 1], "grid.fz = 0");
         var loader = ClientAt(_leader);
         Writes(loader, "bulk", bytes: 1).StartClosedLoop(workers: 32, Keys);
         var near = Writes(ClientAt(_leader), "near", bytes: 1);
@@ -176,7 +176,7 @@ public sealed class BulkLoadTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public void New_keys_pass_the_data_with_which_another_zone_catches_up()
     {
-        Start("wpaxos", [2, 1], "");
+        Start("wpaxos", [2, 1], "grid.fz = 0");
         var (loader, creator) = (ClientAt(_leader), Writes(ClientAt(_leader), "new", bytes: 1));
         var bulk = new TimedLoad(_cluster, loader, static number => new Set($"bulk/{number % 20}", new byte[50_000]));
         TimedLoad.RunOpenLoop(_cluster, seconds: 1, perSecond: 20, bulk);

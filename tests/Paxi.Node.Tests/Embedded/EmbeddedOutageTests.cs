@@ -10,7 +10,12 @@ public sealed class EmbeddedOutageTests
     [Fact]
     public async Task An_embedded_replica_logs_the_loss_of_its_quorum()
     {
-        await using var shop = new Application(2) { Protocol = "wpaxos", HasZonePerNode = true };
+        await using var shop = new Application(2)
+        {
+            Protocol = "wpaxos",
+            HasZonePerNode = true,
+            Settings = "grid.fz = 0",
+        };
         await shop.StartAsync();
         var logged = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var listener = shop.Systems[0].ActorOf(actor => actor.Receive<Warning>(

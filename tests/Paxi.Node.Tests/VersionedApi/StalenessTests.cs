@@ -23,7 +23,7 @@ public sealed class StalenessTests : IDisposable
     [Fact]
     public async Task A_zone_without_the_others_marks_only_the_keys_that_they_can_write()
     {
-        const string rules = "placement = [{ prefix = own/, zones = [1], fz = 0 }]";
+        const string rules = "grid.fz = 0, placement = [{ prefix = own/, zones = [1], fz = 0 }]";
         await using var cluster = new TestCluster(3, $"algorithm = wpaxos, {rules}", zoneSize: 2);
         await using var client = await StartAsync(cluster, 1, 2, 3);
         await using var own = Watch(client, "own/");

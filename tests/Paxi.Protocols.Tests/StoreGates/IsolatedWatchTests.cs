@@ -43,7 +43,7 @@ public sealed class IsolatedWatchTests : IDisposable
 
     [Theory]
     [InlineData("grid.fz = 1")]
-    [InlineData("placement = [{ prefix = a/, zones = [1, 2], fz = 1 }]")]
+    [InlineData("grid.fz = 0, placement = [{ prefix = a/, zones = [1, 2], fz = 1 }]")]
     public void A_quorum_that_is_no_majority_of_the_replicas_keeps_its_watchers(string settings)
     {
         using var store = new StoreCluster("wpaxos", new() { Zones = 3, ZoneSizes = [1, 1, 2], Settings = settings });

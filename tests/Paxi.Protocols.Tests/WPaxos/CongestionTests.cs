@@ -58,7 +58,7 @@ public sealed class CongestionTests
             Zones = 2,
             Nodes = nodes,
             Network = network with { Serializes = false },
-            Settings = "heartbeat-interval = 200ms, election-timeout = 1s, client.timeout = 4s",
+            Settings = "grid.fz = 0, heartbeat-interval = 200ms, election-timeout = 1s, client.timeout = 4s",
         });
         cluster.Start();
         cluster.World.Advance(TimeSpan.FromSeconds(3));

@@ -14,7 +14,8 @@ public sealed class LateZoneTests
     [InlineData(100)]
     public void An_owner_that_was_slow_when_a_zone_died_still_owns_what_it_had(int between)
     {
-        using var cluster = new SimulatedCluster(WPaxosProtocol.WPaxos, new ClusterOptions { Zones = 3, Nodes = 3 });
+        using var cluster = new SimulatedCluster(
+            WPaxosProtocol.WPaxos, new ClusterOptions { Zones = 3, Nodes = 3, Settings = "grid.fz = 0" });
         cluster.Start();
         cluster.World.Advance(TimeSpan.FromMilliseconds(500));
         var owner = cluster.Replicas[1];

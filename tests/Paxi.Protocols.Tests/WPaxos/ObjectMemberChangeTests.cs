@@ -12,9 +12,9 @@ public abstract class ObjectMemberChangeTests(ITestOutputHelper output, string a
     private readonly ITestOutputHelper _output = output;
 
     [Theory]
-    [ExtendedData("")]
+    [ExtendedData("grid.fz = 0")]
     [InlineData("grid.fz = 1")]
-    [ExtendedData("steal.adaptive = off")]
+    [ExtendedData("grid.fz = 0, steal.adaptive = off")]
     [Trait("Category", "swarm")]
     public void A_zone_joins_and_another_leaves_while_clients_work(string settings)
     {
@@ -105,7 +105,7 @@ public abstract class ObjectMemberChangeTests(ITestOutputHelper output, string a
     }
 
     [Theory]
-    [InlineData("")]
+    [InlineData("grid.fz = 0")]
     [ExtendedData("grid.fz = 1")]
     [Trait("Category", "swarm")]
     public void A_zone_joins_although_the_network_loses_and_replicas_crash(string settings) => JoinAmongFaults(settings, 6);
@@ -114,7 +114,7 @@ public abstract class ObjectMemberChangeTests(ITestOutputHelper output, string a
 public sealed class WPaxosMemberChangeTests(ITestOutputHelper output) : ObjectMemberChangeTests(output, "wpaxos")
 {
     [Theory]
-    [InlineData("")]
+    [InlineData("grid.fz = 0")]
     [InlineData("grid.fz = 1")]
     [Trait("Category", "swarm")]
     public void The_objects_of_a_zone_that_leaves_get_new_owners_on_demand(string settings) => LeaveUnasked(settings);

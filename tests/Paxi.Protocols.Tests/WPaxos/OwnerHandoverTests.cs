@@ -17,7 +17,7 @@ public sealed class OwnerHandoverTests(ITestOutputHelper output)
     private static readonly ReplicaId s_heir = new(1, 2);
 
     [Theory]
-    [InlineData("wpaxos", 3, 3, "")]
+    [InlineData("wpaxos", 3, 3, "grid.fz = 0")]
     [InlineData("wpaxos", 3, 1, "grid.fz = 1")]
     [InlineData("m2paxos", 1, 3, "")]
     [InlineData("m2paxos", 3, 1, "")]
