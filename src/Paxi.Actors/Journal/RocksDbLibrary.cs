@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using RocksDbSharp;
@@ -21,10 +22,7 @@ public static class RocksDbLibrary
     /// <summary>The subdirectories in which the binding looks.</summary>
     private static readonly string[] SearchedDirectories = ["runtimes", "native", "amd64", "arm64"];
 
-    private static readonly Lazy<string?> Failure = new(() => Task.Factory
-        .StartNew(TryLoad, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-        .GetAwaiter().GetResult());
-
+    private static readonly Lazy<string?> Failure = new(TryLoadOnOwnThread);
     private static volatile bool s_ignoresCurrentDirectory;
 
     /// <summary>
@@ -46,7 +44,12 @@ public static class RocksDbLibrary
         }
     }
 
-    /// <summary>Runs on a thread that ends afterwards, because it stops sharing the current directory.</summary>
+    /// <summary>The thread must end afterwards, because it stops sharing the current directory.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "It runs before any role, and the caller waits for it.")]
+    private static string? TryLoadOnOwnThread() => Task.Factory
+        .StartNew(TryLoad, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+        .GetAwaiter().GetResult();
+
     private static string? TryLoad()
     {
         var hasOwnDirectory = OperatingSystem.IsLinux() && Unshare(FileSystemAttributes) == 0;

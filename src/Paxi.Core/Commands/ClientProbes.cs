@@ -4,17 +4,29 @@ using Paxi.Actors.Store;
 namespace Paxi.Core.Commands;
 
 /// <summary>
-/// The reads with which the .NET client finds out whether a cluster works and what it offers. Released clients send
-/// them too, so every user who may read some key may send them.
+/// The reads with which the .NET client finds out whether a cluster works and what it offers. Every user who may read
+/// some key may send them. If it may not read the key of a probe, the replica reads an absent key instead.
 /// </summary>
 internal static class ClientProbes
 {
+    private const string RevisionsKey = "revisions";
+
     public static Get Health { get; } = new("paxi/health");
 
-    public static Scan Revisions { get; } = new(KeyRange.Of("revisions")) { CountOnly = true };
+    public static Scan Revisions { get; } = new(KeyRange.Of(RevisionsKey)) { CountOnly = true };
 
     public static ListLeases Leases { get; } = new(long.MaxValue);
 
     /// <param name="command">A decoded command, which has no read mode and no timeout.</param>
-    public static bool Contains(Command command) => command == Health || command == Revisions || command == Leases;
+    public static bool Contains(Command command) => command == Leases || KeyOf(command) is not null;
+
+    /// <summary>The key that a probe reads; null for any other command.</summary>
+    /// <inheritdoc cref="Contains" path="/param"/>
+    public static string? KeyOf(Command command) => command switch
+    {
+        Get when command == Health => Health.Key,
+        Scan when command == Revisions => RevisionsKey,
+        Conditional { When: [], Then: [var only], Else: [] } when only == Revisions => RevisionsKey,
+        _ => null,
+    };
 }

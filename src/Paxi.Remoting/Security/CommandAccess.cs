@@ -27,9 +27,12 @@ internal readonly struct CommandAccess(Caller caller, bool isClientPort = false)
     private const Rights Both = Rights.Read | Rights.Write;
 
     /// <summary>Returns null if the command is allowed. Only replicas may send a command that is not listed.</summary>
-    public Denial? Check(Command command) => command switch
+    public Denial? Check(Command command) =>
+        isClientPort && ClientProbes.Contains(command) ? OnAnyKey(Rights.Read) : CheckKeys(command);
+
+    /// <summary>The same without the exception for probes, which does not apply inside a transaction.</summary>
+    public Denial? CheckKeys(Command command) => command switch
     {
-        _ when isClientPort && ClientProbes.Contains(command) => OnAnyKey(Rights.Read),
         Get or GetHistory or GetSiblings => On(KeyOf(command), Rights.Read),
         Set or Delete or SetAfter or DeleteAfter => On(KeyOf(command), ToWrite()),
         CompareAndSet => On(KeyOf(command), Both),
@@ -85,7 +88,7 @@ internal readonly struct CommandAccess(Caller caller, bool isClientPort = false)
     {
         foreach (var command in commands)
         {
-            if (Check(command) is { } denial)
+            if (CheckKeys(command) is { } denial)
             {
                 return denial;
             }

@@ -84,6 +84,25 @@ public sealed class ZoneReplicasTests : IDisposable
         Assert.Equal(LoadOutcome.Failed, nobody.Outcome);
     }
 
+    [Fact]
+    public async Task By_REST_a_key_that_looks_like_a_route_is_sent_in_the_body()
+    {
+        var settings = Settings("paxos", 1, 1);
+        using var listener = new HttpListener();
+        listener.Prefixes.Add($"http://127.0.0.1:{settings.Replicas[0].Rest!.Port}/");
+        listener.Start();
+        await using var driver = new RestDriver(settings, 1);
+
+        var sending = driver.SendAsync(0, new LoadOperation("v1/x", "v"u8.ToArray()));
+        var context = await listener.GetContextAsync();
+        using var body = new StreamReader(context.Request.InputStream);
+        var request = $"{context.Request.HttpMethod} {context.Request.RawUrl} {await body.ReadToEndAsync()}";
+        context.Response.Close();
+
+        Assert.Equal("""POST / {"Key":"v1/x","Value":"dg=="}""", request);
+        Assert.Equal(LoadOutcome.Done, (await sending).Outcome);
+    }
+
     private PaxiSettings Settings(string algorithm, int zones, int nodes) =>
         ClusterFile.Load(ClusterFile.Write(_path, zones, nodes, servesRest: true), new SettingsOverrides { Algorithm = algorithm });
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
@@ -18,6 +19,9 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
 
     /// <summary>Upper bounds for what a block adds to its commands: once, and for each command.</summary>
     private const int BlockHeaderBytes = 32, CommandHeaderBytes = 16;
+
+    /// <summary>Control characters, which make the key of a probe one that no program stores.</summary>
+    private static readonly byte[] AbsentEnding = [1, 2, 3, 4];
 
     private readonly Rights _onAllKeys = caller?.Rights ?? Rights.None;
     private readonly bool _readsAnyKey = caller?.RightsOnAnyKey.HasFlag(Rights.Read) == true;
@@ -45,6 +49,7 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
     public List<(long, ReadOnlyMemory<byte>)>? Check(BatchReader block, List<(long Sequence, Denial Denial)> denied)
     {
         var (kept, bytes, hasGrown) = (new List<(long, ReadOnlyMemory<byte>)>(), BlockHeaderBytes, false);
+        var hasChanged = false;
         while (block.NextCommand())
         {
             var body = block.Body;
@@ -54,6 +59,7 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
                 continue;
             }
 
+            hasChanged |= !body.Equals(block.Body);
             hasGrown |= body.Length > block.Body.Length;
             bytes += body.Length + CommandHeaderBytes;
             if (hasGrown && bytes > BatchReader.MaxBlockBytes)
@@ -65,7 +71,7 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
             kept.Add((block.Sequence, body));
         }
 
-        return hasGrown || denied.Count > 0 ? kept : null;
+        return hasChanged || denied.Count > 0 ? kept : null;
     }
 
     /// <summary>
@@ -75,7 +81,22 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
         StoreRequest.IsOne(body.Span)
         && StoreCommandTable.Of(StoreBodies.InnerCodeOf(StoreRequest.CommandOf(body).Span)).Sender == StoreSender.Admin;
 
-    /// <param name="body">Gets the caller's <see cref="LeaseScope"/> if it needs one.</param>
+    /// <summary>Replaces the end of a probe's key. The length stays, so the rest of the encoding does too.</summary>
+    private static byte[] WithAbsentKey(ReadOnlyMemory<byte> probe, string key)
+    {
+        var body = probe.ToArray();
+        var name = Encoding.ASCII.GetBytes(key);
+
+        // A scan has the key in both of its bounds.
+        for (var rest = body.AsSpan(); rest.IndexOf(name) is var at and >= 0; rest = rest[(at + name.Length)..])
+        {
+            AbsentEnding.CopyTo(rest[(at + name.Length - AbsentEnding.Length)..]);
+        }
+
+        return body;
+    }
+
+    /// <param name="body">Gets the caller's <see cref="LeaseScope"/> if it needs one, or another key.</param>
     private Denial? Check(ref ReadOnlyMemory<byte> body)
     {
         if (_onAllKeys.HasFlag(Both))
@@ -96,7 +117,11 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
 
         var rules = new CommandAccess(caller, isClientPort: true);
         var denial = rules.Check(command);
-        if (denial is null && access.HasTotalOrder && rules.ScopeOf(command) is { } scope)
+        if (denial is null && ClientProbes.KeyOf(command) is { } probed && rules.CheckKeys(command) is not null)
+        {
+            body = WithAbsentKey(body, probed);
+        }
+        else if (denial is null && access.HasTotalOrder && rules.ScopeOf(command) is { } scope)
         {
             var writer = new WireWriter();
             writer.Raw(body.Span);
