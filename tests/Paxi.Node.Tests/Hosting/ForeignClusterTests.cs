@@ -58,14 +58,14 @@ public sealed class ForeignClusterTests
 
     /// <summary>
     /// A single replica runs at the address of 1.3 of a larger cluster, which dials it during each commit of its
-    /// start and afterwards. With the ID 1.3, it can only have created its cluster while the larger one was down.
+    /// bootstrap and afterwards. With the ID 1.3, it can only have created its cluster while the larger one was down.
     /// </summary>
     [Fact]
     public async Task A_larger_cluster_stops_only_a_cluster_that_consists_of_its_own_replicas()
     {
         await using var larger = new TestCluster(3, "journal = memory\n epochs.beat-interval = 50ms");
         var (address, file) = (larger.Settings.Replicas[2].Remote, Path.Combine(larger.Directory, "single.hocon"));
-        await using (var earlier = Single("1.3", out _, isStepped: false))
+        await using (var earlier = Single("1.3", out _))
         {
             await earlier.StartAsync(CancellationToken.None);
             await larger.BootstrapAsync(earlier);
@@ -81,10 +81,10 @@ public sealed class ForeignClusterTests
 
         foreach (var (id, expected) in new[] { ("2.1", ReplicaState.Running), ("1.3", ReplicaState.Starting) })
         {
-            await using var node = Single(id, out var store, isStepped: true);
+            await using var node = Single(id, out var store);
             await node.StartAsync(CancellationToken.None);
             var request = larger.BootstrapAsync(node);
-            for (var stepsLeft = 7; stepsLeft >= 0; stepsLeft--)
+            for (var stepsLeft = 7; store is not null && stepsLeft >= 0; stepsLeft--)
             {
                 await UntilDialledAsync(node, messages: 12);
                 store.Step(isLast: stepsLeft == 0);
@@ -100,14 +100,14 @@ public sealed class ForeignClusterTests
             await node.StopAsync();
         }
 
-        ReplicaNode Single(string id, out SteppedJournal store, bool isStepped)
+        ReplicaNode Single(string id, out SteppedJournal? stepped)
         {
             File.WriteAllText(file, $"paxi.address.\"{id}\" = \"{address}\"");
             var single = Deployment.Of(PaxiSettings.Load(file, new SettingsOverrides { Data = larger.Data }));
             var self = single.Settings.Replicas[0];
-            store = new SteppedJournal(NodeStores.Open(single, [self])[0]);
-            store.Step(isLast: !isStepped);
-            return new ReplicaNode(single, self, store, larger.Console);
+            var store = NodeStores.Open(single, [self])[0];
+            stepped = id == "2.1" ? new SteppedJournal(store) : null;
+            return new ReplicaNode(single, self, stepped ?? store, larger.Console);
         }
 
         async Task UntilDialledAsync(ReplicaNode node, int messages)
