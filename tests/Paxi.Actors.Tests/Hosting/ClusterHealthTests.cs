@@ -26,6 +26,11 @@ public sealed class ClusterHealthTests
         int[] ports = [.. FreePorts.Take(3)];
         await using var second = new SecureNode(null, "", ports, 1).WithReplica();
         await using var first = new SecureNode(null, "", ports).WithReplica();
+        await using (new SecureNode(null, "", ports, 2).WithReplica())
+        {
+            await PaxiExtension.Get(second.System).WhenReadyAsync().WaitAsync(SecureNode.Patience);
+        }
+
         await using var client = PaxiClient.Connect($"127.0.0.1:{ports[1]}");
         await using var services = Services(client);
 

@@ -101,6 +101,7 @@ public sealed class ServicesTests
             KeyValuePair.Create(new ReplicaId(1, (ushort)(index + 1)), new Address("akka.tcp", "shop", "127.0.0.1", port))).ToArray();
         using var first = Host(addresses, 0);
         using var second = Host(addresses, 1);
+        using var third = Host(addresses, 2);
         var client = second.Services.GetRequiredService<IPaxiClient>();
         var system = second.Services.GetRequiredService<ActorSystem>();
         var paxi = PaxiExtension.Get(system);
@@ -112,8 +113,9 @@ public sealed class ServicesTests
         await UntilAsync(second.Services, HealthStatus.Unhealthy);
         Assert.False(ready.IsCompleted);
 
-        await first.StartAsync().WaitAsync(Patience);
+        await Task.WhenAll(first.StartAsync(), third.StartAsync()).WaitAsync(Patience);
         await ready.WaitAsync(Patience);
+        await third.StopAsync().WaitAsync(Patience);
         await UntilAsync(second.Services, HealthStatus.Degraded, saying: "voters are missing: 1.3");
         Assert.Null(await client.SetAsync("k", "v"));
 

@@ -73,7 +73,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     [Fact]
     public void Every_setting_is_either_shared_by_the_cluster_or_listed_as_local() => Assert.Equal(
         [
-            "access", "address", "bootstrap", "data", "dispatcher", "etcd-address", "http-address", "id",
+            "access", "address", "data", "dispatcher", "etcd-address", "http-address", "id",
             "initial-voters", "join-with", "journal", "original-is-gone", "placement", "state-machine", "tls",
         ],
         Reference.Section().Root.GetObject().Items.Keys.Where(static key => !SharedSettings.IsShared(key)).Order());
