@@ -68,9 +68,9 @@ public sealed class StalenessTests : IDisposable
     public async Task Lists_that_wait_for_a_quorum_leave_memory_for_local_reads()
     {
         await using var cluster = new TestCluster(3, "algorithm = paxos");
-        await using var client = await StartAsync(cluster, 1, 2);
+        await using var client = await StartAsync(cluster, 1, 2, 3);
         await UntilMarkedAsync(cluster, "kv/started", isMarked: false);
-        await cluster.AbortAsync(2);
+        await Task.WhenAll(cluster.AbortAsync(2), cluster.AbortAsync(3));
         await UntilMarkedAsync(cluster, "kv/started", isMarked: true);
 
         var memory = cluster[1].Memory;
