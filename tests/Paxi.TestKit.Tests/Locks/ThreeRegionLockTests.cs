@@ -37,7 +37,7 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
     [InlineData("wankeeper")]
     public void Acquire_renew_and_release_stay_in_the_zone_that_uses_the_lock(string algorithm)
     {
-        Start(algorithm);
+        Start(algorithm, "grid.fz = 0");
 
         // Zone 1 is the upper zone of wankeeper, whose own objects stay with the broker.
         foreach (var zone in (int[])[2, 3])
