@@ -165,6 +165,26 @@ public sealed class FaultToleranceTests : CommandLineSpec
         Assert.DoesNotContain("admin", (await RunAsync("status")).Out, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("1.1 1.2 1.3 2.1", true, "no write succeeds")]
+    [InlineData("1.1 2.1 3.1", true, null)]
+    [InlineData("1.1 2.1 3.1", false, "With fz = 0")]
+    public void A_zone_of_one_that_a_default_cluster_needs_joins_with_a_warning(
+        string voters, bool hasPlacement, string? warning)
+    {
+        var settings = Parse("algorithm = wpaxos", voters);
+        var newcomer = settings.Ids.Max();
+        var epoch = new Epoch(1, settings.Ids.Remove(newcomer))
+        {
+            Placement = hasPlacement ? Placement.Of(zoneFaults: null, nodeFaults: null, []) : null,
+        };
+
+        var warnings = JoinWarnings.For(ProtocolList.Find("wpaxos"), settings, epoch, [newcomer]).ToList();
+
+        Assert.Equal(warning is null ? 0 : 1, warnings.Count);
+        Assert.All(warnings, line => Assert.Contains(warning!, line, StringComparison.Ordinal));
+    }
+
     private async Task ExpectInStatusAsync(string text)
     {
         var ran = await RunAsync("status");

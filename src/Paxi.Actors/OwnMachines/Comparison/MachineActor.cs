@@ -163,7 +163,7 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         Context.Parent.Tell(new JournalRefused(
             $"Replica {_context.Self} has diverged from a majority of the voters ({string.Join(", ", voters)}): "
             + $"the state machine differs from theirs in {point}. {Causes} It stays stopped. Correct the state "
-            + "machine, move the data directory aside, and replace the replica."));
+            + "machine and raise its version, move the data directory aside, and replace the replica."));
     }
 
     private RoleStatus Status()
