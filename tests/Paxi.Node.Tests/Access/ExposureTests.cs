@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 using Paxi.Node.Configuration;
 using Paxi.Node.Tests.Configuration;
 using Paxi.TestKit;
@@ -53,6 +54,21 @@ public sealed class ExposureTests : ConfigurationFiles
 
         Assert.StartsWith("callers without a certificate could use", refusal.Message, StringComparison.Ordinal);
         Check("akka.remote.dot-netty.tcp.hostname = \"0.0.0.0\"", tls);
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("ssl.require-mutual-authentication = off", false)]
+    [InlineData("ssl.suppress-validation = on", false)]
+    public void The_TLS_of_Akka_protects_its_port_if_it_checks_callers(string setting, bool starts)
+    {
+        var settings = Load("paxi.address.\"1.1\" = \"akka.tcp://paxi@replica.example:1\"");
+        var self = settings.Replicas[0] with { Remote = settings.Replicas[0].Remote.WithProtocol("akka.ssl.tcp") };
+        var akka = $"akka.remote.dot-netty.tcp {{ enable-ssl = on\n{setting}\n}}";
+
+        var refusal = Record.Exception(() => Exposure.Check(settings, [self], akka));
+
+        Assert.Equal(starts ? null : typeof(ConfigurationException), refusal?.GetType());
     }
 
     private void Check(string lines, SettingsOverrides? tls = null)

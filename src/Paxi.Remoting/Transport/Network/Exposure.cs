@@ -56,8 +56,9 @@ public static class Exposure
         }
 
         // With TLS, Akka.Remote demands a certificate. The other ports must not undo that, even on loopback.
-        var hasTls = settings.Tls is not null;
-        var open = Ports(replicas, akka).Where(port => hasTls ? !port.IsRemoting : !IsLoopback(port.Host)).ToList();
+        var hasTls = settings.Tls is not null
+            || (ReplicaAddresses.HasAkkasTls(akka) && TransportCheck.ChecksCallers(akka));
+        var open = Ports(replicas, akka).Where(IsOpen).ToList();
         if (open.Count == 0)
         {
             return;
@@ -69,6 +70,10 @@ public static class Exposure
             + "paxi.access { token-file = FILE, users.replicas { token-file = FILE, may = [replicate] } } "
             + $"(docs/operations/security.md). If you trust everyone who can connect, add {OpenAccess.Setting} "
             + $"instead ({settings.Source})");
+
+        bool IsOpen(Port port) => port.IsRemoting
+            ? !(hasTls && port.HasTls) && !IsLoopback(port.Host)
+            : hasTls || !IsLoopback(port.Host);
     }
 
     private static string Show(List<Port> ports) =>
