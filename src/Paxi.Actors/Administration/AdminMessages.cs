@@ -1,4 +1,5 @@
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 

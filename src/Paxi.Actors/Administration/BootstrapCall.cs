@@ -1,4 +1,4 @@
-using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
 
 namespace Paxi.Actors.Administration;
 

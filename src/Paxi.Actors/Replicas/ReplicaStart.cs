@@ -3,6 +3,7 @@ using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Quorums;

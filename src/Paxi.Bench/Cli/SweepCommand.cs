@@ -1,7 +1,7 @@
-using Akka.Configuration;
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using Akka.Configuration;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Model;
 using Paxi.Bench.Reports;

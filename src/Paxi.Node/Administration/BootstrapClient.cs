@@ -1,6 +1,6 @@
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Node.Discovery;
 using Paxi.Node.Embedded;
 using Paxi.Node.HttpCommon;

@@ -1,3 +1,4 @@
+using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.State;
 

@@ -1,4 +1,5 @@
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Epochs.Components;
