@@ -10,6 +10,7 @@ using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport.ActorPaths;
 using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Node.Embedded;
@@ -28,6 +29,9 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
     private readonly Lazy<ActorSystem> _system = new(() => SystemConfiguration.Start(
         PaxiClient.SystemName, settings,
         AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, LocalHost.TowardsOrAny(settings.Replicas)))));
+
+    /// <summary>Whether the addresses are forwarded ports, at which any replica of the cluster may answer.</summary>
+    public bool IsForwarded { get; init; }
 
     /// <summary>
     /// Identifies the replica first, so that a change is sent only to the right one, and so that a replica that is down
@@ -52,9 +56,10 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         ReplicaAddress replica, TimeSpan? timeout, CancellationToken cancellation)
     {
         var (system, limit) = (_system.Value, timeout ?? DefaultTimeout);
+        var address = IsForwarded ? OpenContact(system, replica.Remote) : replica.Remote;
         try
         {
-            if (await RosterLookup.FindAsync(system, replica.Remote, limit, cancellation) is { } roster
+            if (await RosterLookup.FindAsync(system, address, limit, cancellation) is { } roster
                 && await RosterLookup.DescribeAsync(roster, limit, cancellation) is { } info)
             {
                 return (roster, info);
@@ -80,6 +85,14 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         throw new AdminException(
             AdminOutcome.Unreachable,
             listens ? "the port is open, but no replica answers; it may be starting, or need TLS" : "cannot connect");
+    }
+
+    /// <summary>A replica drops messages for another address than its own, unless a channel readdresses them.</summary>
+    private static Address OpenContact(ActorSystem system, Address contact)
+    {
+        RemoteAccess.Find(system)?.IsClientAlone = true;
+        ContactRoutes.Of(system).SetContacts([contact]);
+        return ContactChannel.At(contact, 0, contact.System);
     }
 
     /// <summary>The embedded replicas of early releases have no roster.</summary>
@@ -114,7 +127,7 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         var isForeign = ClusterIdSetting.Read(settings.Section) is > 0 and var expected
             && info.Deployment != 0 && info.Deployment != expected;
         var mismatch = isForeign ? $"cluster ID mismatch: it has {DeploymentIdentity.Show(info.Deployment)}"
-            : info.From != replica.Id ? $"replica {info.From} answers at its address"
+            : info.From != replica.Id && !IsForwarded ? $"replica {info.From} answers at its address"
             : null;
         return mismatch is null ? info : throw new AdminException(AdminOutcome.Unreachable, mismatch);
     }

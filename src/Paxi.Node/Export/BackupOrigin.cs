@@ -10,7 +10,8 @@ namespace Paxi.Node.Export;
 /// <param name="Revision">The highest revision of a saved key, or the revision floor if that is higher.</param>
 /// <param name="Fence">The fence floor. The saved locks may have higher fences.</param>
 /// <param name="Placement">As the REST API shows it; null if it is not known.</param>
-internal sealed record BackupOrigin(long Time, long Revision, long Fence, JsonElement? Placement)
+/// <param name="Cluster">The ID of the cluster; null if it is not known.</param>
+internal sealed record BackupOrigin(long Time, long Revision, long Fence, JsonElement? Placement, string? Cluster)
 {
     public const int Format = 1;
 
@@ -21,6 +22,11 @@ internal sealed record BackupOrigin(long Time, long Revision, long Fence, JsonEl
         json.WriteNumber("time", Time);
         json.WriteNumber("revision", Revision);
         json.WriteNumber("fence", Fence);
+        if (Cluster is not null)
+        {
+            json.WriteString("cluster", Cluster);
+        }
+
         if (Placement is { } placement)
         {
             json.WritePropertyName("placement");

@@ -50,7 +50,7 @@ internal static class ExportFile
 /// <param name="Leased">The number of keys that had a lease.</param>
 internal sealed record ExportSummary(long Revision, long Keys, long Leased)
 {
-    /// <summary>How many keys a reader has found with <see cref="ExportedKey.LacksTimeToLive"/>.</summary>
+    /// <summary>The number of keys with <see cref="ExportedKey.LacksTimeToLive"/>.</summary>
     public long WithoutTimeToLive { get; init; }
 
     /// <summary>The number of bytes written, including the last line.</summary>

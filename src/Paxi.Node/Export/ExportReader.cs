@@ -117,7 +117,7 @@ internal sealed class ExportReader(Stream source)
         : Number(origin, "format") is var format and not BackupOrigin.Format
             ? throw new FormatException($"\"origin\" has format {format}, and this version reads {BackupOrigin.Format}")
         : new(Number(origin, "time"), Number(origin, "revision"), Number(origin, "fence"),
-            Find(origin, "placement")?.Clone());
+            Find(origin, "placement")?.Clone(), Find(origin, "cluster") is null ? null : Text(origin, "cluster"));
 
     /// <summary>They are only advice, so a format that this version does not know prevents no restore.</summary>
     private static BackupLimits? ReadLimits(JsonElement limits)
@@ -296,8 +296,10 @@ internal sealed record ExportedKey(string Key, byte[] Value, SavedLease Lease = 
 {
     public bool IsLeased => Lease.Id != 0;
 
+    public bool IsOfLock => LockWrites.IsLockKey(Key, Lease.Id);
+
     /// <summary>Whether the user must choose its time to live. That of a lock only delays the next holder.</summary>
-    public bool LacksTimeToLive => IsLeased && Lease.TimeToLive == TimeSpan.Zero && !LockWrites.IsLockLease(Lease.Id);
+    public bool LacksTimeToLive => IsLeased && Lease.TimeToLive == TimeSpan.Zero && !IsOfLock;
 
     /// <summary>The revision of its last write, if a backup knows it. The file does not store it.</summary>
     public long Revision { get; init; }

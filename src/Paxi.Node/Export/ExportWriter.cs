@@ -17,6 +17,7 @@ internal sealed class ExportWriter
     private readonly Stream _to;
     private long _count;
     private long _leased;
+    private long _withoutTimeToLive;
     private long _bytes;
 
     public ExportWriter(Stream to, long revision, bool isSealed)
@@ -77,6 +78,7 @@ internal sealed class ExportWriter
             }
         });
         (_count, _leased) = (_count + 1, _leased + (lease.Id == 0 ? 0 : 1));
+        _withoutTimeToLive += new ExportedKey(key, [], lease).LacksTimeToLive ? 1 : 0;
         return _unwritten.WrittenCount < FlushBytes ? Task.CompletedTask : WriteAsync(cancellation);
     }
 
@@ -104,6 +106,7 @@ internal sealed class ExportWriter
         return new ExportSummary(Revision, _count, _leased)
         {
             Bytes = _bytes,
+            WithoutTimeToLive = _withoutTimeToLive,
             HasWholeTransactions = HasWholeTransactions,
             IsOneInstant = IsOneInstant,
         };

@@ -71,6 +71,13 @@ internal sealed class EtcdSnapshot
 
     public EtcdAccess Access { get; }
 
+    public int KeysWithoutLease => _byLease[0].Count();
+
+    /// <summary>Whether the file has that key with the same revision.</summary>
+    public bool Contains(StoreEntry entry) =>
+        _keys.TryGetValue(new ObjectKey(KeyEncoding.GetBytes(entry.Key)), out var place)
+        && place.Mod == entry.ModRevision;
+
     /// <param name="lease">0 for the keys without a lease.</param>
     public IEnumerable<StoreEntry> EntriesOf(long lease) => _byLease[lease].Select(place =>
     {

@@ -98,6 +98,26 @@ public sealed class AtTests : CommandLineSpec
 
     [Fact]
     [Trait("Category", "processes")]
+    public async Task A_backup_of_wpaxos_through_a_forwarded_port_has_the_floors()
+    {
+        var inside = FreePorts.Take(1)[0];
+        await using var cluster = new TestCluster(
+            1,
+            "algorithm = wpaxos, journal = memory, "
+                + "access { token = right, users.node { token = right, may = [replicate] } }",
+            $"akka.remote.dot-netty.tcp.port = {inside}");
+        await cluster.StartAsync(1);
+        var at = $"--timeout 100 --at 127.0.0.1:{inside} --token-file {Write("token", "right")}";
+        Assert.Equal(0, (await RunAsync($"put k v {at}")).Status);
+
+        var saved = await RunAsync($"backup {PathOf("b")} --consistency per-key {at}");
+
+        Assert.Equal((0, ""), (saved.Status, saved.Error));
+        Assert.Contains("saved with grid", (await RunAsync("restore", PathOf("b"), "--verify")).Out);
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
     public async Task A_wrong_token_is_reported_through_a_forwarded_port()
     {
         var inside = FreePorts.Take(1)[0];

@@ -38,6 +38,16 @@ public sealed class BackupOriginTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task Verifying_shows_the_cluster()
+    {
+        var file = Write("file", Sample.Replace("\"time\"", "\"cluster\":\"00000000000000a7\",\"time\""));
+
+        var origin = (await RunAsync("restore", file, "--verify", "--json")).Json.GetProperty("origin");
+
+        Assert.Equal("00000000000000a7", origin.GetProperty("cluster").GetString());
+    }
+
+    [Fact]
     public async Task Verifying_shows_the_rules() => Assert.EndsWith(
         "saved with grid { fz = 0, fn = -1 }, placement = [{ prefix = \"ca/\", zones = [1], fz = 0 }]\n",
         (await RunAsync("restore", Write("file", Sample), "--verify")).Out);

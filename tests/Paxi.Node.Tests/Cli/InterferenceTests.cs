@@ -186,8 +186,16 @@ public sealed class InterferenceTests
 
         internal Func<Command, Task<Reply>?> Answer { get; set; } = static _ => null;
 
+        /// <summary>Thrown by the reads of pages, which do not pass <see cref="Answer"/>.</summary>
+        internal Exception? ScanFault { get; set; }
+
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
-            (targetMethod!.Name == nameof(IPaxiClient.SendAsync) && args![0] is Command sent ? Answer(sent) : null)
+            targetMethod!.Name == nameof(IPaxiClient.ScanPageAsync) && ScanFault is not null
+                ? Task.FromException<ScanResult>(ScanFault)
+                : Forward(targetMethod, args);
+
+        private object? Forward(MethodInfo targetMethod, object?[]? args) =>
+            (targetMethod.Name == nameof(IPaxiClient.SendAsync) && args![0] is Command sent ? Answer(sent) : null)
             ?? targetMethod.Invoke(Inner, args);
     }
 }

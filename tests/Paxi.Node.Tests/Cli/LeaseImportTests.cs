@@ -122,18 +122,67 @@ public sealed class LeaseImportTests : CommandLineSpec
     }
 
     [Fact]
-    public async Task A_key_whose_lease_ends_during_an_export_is_saved_with_what_became_of_it()
+    public async Task A_key_whose_lease_ends_during_an_export_keeps_that_lease_without_a_time_to_live()
     {
         const long Ended = 0x1f;
         await using var replica = await StartAsync("paxos");
-        var moved = await replica.Client.PutAsync(new Put("moved", "v") { TimeToLive = s_hour });
+        await replica.Client.PutAsync(new Put("moved", "v") { TimeToLive = s_hour });
         await replica.Client.PutAsync(new Put("detached", "v"));
         string[] keys = ["moved", "detached", "deleted"];
 
         var leases = await new LeaseLookup(replica.Client, null, default)
             .FindAsync(keys.Select(static key => new RangeSnapshotEntry(key, default, Ended)));
 
-        Assert.Equal([new(moved.GrantedLease, s_hour), default, new(Ended, StoreLimits.MinTimeToLive)], leases);
+        Assert.Equal(keys.Select(static _ => new SavedLease(Ended, TimeSpan.Zero)), leases);
+    }
+
+    [Fact]
+    public async Task A_lease_with_a_key_that_the_user_may_not_read_is_saved_without_a_time_to_live()
+    {
+        await using var replica = await StartAsync("paxos");
+        var lease = (await replica.Client.PutAsync(new Put("own/k", "v") { TimeToLive = s_hour })).GrantedLease;
+        await replica.Client.PutAsync(new Put("other/k", "v") { Lease = lease });
+        Cluster.Store = DispatchProxy.Create<IPaxiClient, InterferenceTests.Interceptor>();
+        var interceptor = (InterferenceTests.Interceptor)Cluster.Store;
+        interceptor.Inner = replica.Client;
+        interceptor.Answer = command => command is GetLease get
+            ? replica.Client.SendAsync(get with { LeaseScope = new RangeSet([KeyRange.Prefix("own/")]) })
+            : null;
+
+        var ran = await RunAsync("export", PathOf("own"), "--prefix", "own/");
+
+        Assert.Matches("^0 exported 1 .*needs --ttl for 1", $"{ran.Status} {ran.Out}{ran.Error}");
+        using var file = File.OpenRead(PathOf("own"));
+        Assert.Equal(new SavedLease(lease, TimeSpan.Zero), new ExportReader(file).Entries().Single().Lease);
+    }
+
+    [Theory]
+    [InlineData("job/1f", "1f", "")]
+    [InlineData("job/1f", "1f", " --ttl 30d")]
+    [InlineData("akka/leases/job", "1f", "")]
+    [InlineData("job/4000000000000001", "10cc000000000001", " --ttl 30d")]
+    public async Task A_lock_without_a_saved_time_to_live_gets_that_of_a_lock(string key, string lease, string option)
+    {
+        await using var replica = await StartAsync("paxos");
+
+        Assert.Equal(0, (await RunAsync($"restore {FileWith(7, Line(key, lease, null))}{option}")).Status);
+
+        var granted = await replica.Client.SendAsync(new GetLease((await replica.Client.GetEntryAsync(key))!.Lease));
+        Assert.Equal(TimeSpan.FromSeconds(120), ((LeaseResult)granted.Store!).TimeToLive);
+    }
+
+    [Theory]
+    [InlineData("mutex/1f")]
+    [InlineData("akka/leases/job")]
+    public async Task An_import_into_a_used_cluster_skips_every_kind_of_lock(string key)
+    {
+        await using var replica = await StartAsync("paxos");
+        await replica.Client.PutAsync(new Put("k", "v"));
+
+        var ran = await RunAsync("import", FileWith(1, Line(key, "1f", 60)));
+
+        Assert.Equal("imported 0; skipped 1 of locks\n", ran.Out);
+        Assert.Null(await replica.Client.GetEntryAsync(key));
     }
 
     private static string Line(string key, string lease, int? seconds) =>

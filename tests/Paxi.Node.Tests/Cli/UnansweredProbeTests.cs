@@ -66,6 +66,36 @@ public sealed class UnansweredProbeTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task An_import_that_may_not_look_for_other_keys_does_not_skip_the_floors()
+    {
+        await using var replica = await StartAsync("wpaxos", static _ => false);
+        var denied = new Reply { Outcome = Outcome.Failed, FailureKind = FailureKind.PermissionDenied, Error = "no" };
+        ((InterferenceTests.Interceptor)Cluster.Store!).ScanFault = new PaxiFailedException(denied);
+        Cluster.Replica = static (_, _) => null;
+
+        var run = await RunAsync("import", Write("file", BackupOriginTests.Sample));
+
+        Assert.Matches("^1 .*paxi bump-revision", $"{run.Status} {run.Error}");
+        Assert.Null(await replica.Client.GetStringAsync("k"));
+    }
+
+    [Theory]
+    [InlineData("backup")]
+    [InlineData("export")]
+    public async Task No_file_is_saved_without_the_floors_of_wpaxos(string verb)
+    {
+        await using var replica = await StartAsync("wpaxos", static _ => false);
+        await replica.Client.SetAsync("k", "v");
+        Cluster.Replica = static (_, _) => null;
+        var file = Write("file", "earlier");
+
+        var run = await RunAsync(verb, file, "--consistency", "per-key");
+
+        Assert.Matches("(?s)^1 .*not written: the floors .* cannot be read", $"{run.Status} {run.Error}");
+        Assert.Equal("earlier", await File.ReadAllTextAsync(file));
+    }
+
+    [Fact]
     public async Task Another_protocol_in_the_file_does_not_skip_the_floors()
     {
         await using var replica = await StartAsync("wpaxos", static _ => false);

@@ -116,6 +116,34 @@ public sealed class BackupTests
         Assert.Matches("^0 the keys continue above", await RunAsync(incomplete, "bump-revision"));
     }
 
+    [Theory]
+    [InlineData("paxos", "paxos")]
+    [InlineData("paxos", "wpaxos")]
+    [InlineData("wpaxos", "paxos")]
+    [InlineData("wpaxos", "wpaxos")]
+    [Trait("Category", "processes")]
+    public async Task A_used_cluster_that_is_behind_the_file_gets_no_key_until_the_user_decides(string from, string to)
+    {
+        await using var source = new TestCluster(2, $"algorithm = {from}\njournal = memory");
+        await using var target = new TestCluster(2, $"algorithm = {to}\njournal = memory");
+        var file = Path.Combine(source.Directory, "keys");
+        await Task.WhenAll(source.StartAsync(1, 2), target.StartAsync(1, 2));
+        Assert.StartsWith("0 ", await RunAsync(source, "bump-revision"));
+        await source.PutAsync(1, "k", "v");
+        await target.PutAsync(1, "unrelated", "v");
+        Assert.StartsWith("0 ", await RunAsync(source, "export", file));
+
+        Assert.Equal("0 imported 1\n", await RunAsync(source, "import", file));
+        var refused = await RunAsync(target, "import", file);
+        Assert.Matches("^1 .*paxi bump-revision.*--keep-revisions", refused);
+        Assert.Equal("0 absent\n", await RunAsync(target, "get", "k"));
+        Assert.Equal("0 imported 1\n", await RunAsync(target, "import", file, "--keep-revisions"));
+
+        var above = Regex.Match(refused, "--above ([0-9]+)").Groups[1].Value;
+        Assert.StartsWith("0 ", await RunAsync(target, "bump-revision", "--above", above));
+        Assert.Equal("0 imported 1\n", await RunAsync(target, "import", file));
+    }
+
     /// <summary>The estimate repeats the replicas' accounting, so this test fails if they come to differ.</summary>
     [Theory]
     [InlineData("restore", "algorithm = wpaxos")]

@@ -63,7 +63,7 @@ public sealed class EtcdRestoreTests : CommandLineSpec
         Assert.Equal(1, stopped.Status);
         Assert.Contains("full; run it again with --overwrite", stopped.Error, StringComparison.Ordinal);
         Cluster.Store = replica.Client;
-        Assert.Matches("has keys.* only to resume", (await RestoreAsync(sample.File)).Error);
+        Assert.Matches("has keys.* to resume", (await RestoreAsync(sample.File)).Error);
 
         var ran = await RestoreAsync(sample.File, "--overwrite", "--json");
         Assert.Equal((0, sample.Revision), (ran.Status, ran.Json.GetProperty("revision").GetInt64()));
@@ -108,7 +108,7 @@ public sealed class EtcdRestoreTests : CommandLineSpec
     }
 
     [ProgramFact("etcd", "etcdctl")]
-    public async Task Keys_that_are_missing_or_left_over_are_reported()
+    public async Task Keys_that_are_missing_are_reported()
     {
         var samples = await EtcdSamples.GetAsync();
         await using var replica = await StartAsync();
@@ -117,9 +117,41 @@ public sealed class EtcdRestoreTests : CommandLineSpec
         var granted = new Reply { Outcome = Outcome.Done, Store = new StoreResult() };
         Intercept(replica.Client, command => command is GrantLease ? Task.FromResult(granted) : null);
         Assert.Contains("Keys are missing", (await RestoreAsync(samples.Small.File)).Error, StringComparison.Ordinal);
-        Assert.Contains(
-            "and the file 0. The others were there before",
-            (await RestoreAsync(samples.Empty.File, "--overwrite")).Error, StringComparison.Ordinal);
+    }
+
+    [ProgramFact("etcd", "etcdctl")]
+    public async Task Overwrite_changes_nothing_after_a_client_has_written()
+    {
+        var sample = (await EtcdSamples.GetAsync()).Small;
+        Func<string, Command>[] writes =
+        [
+            static key => new Put(key, "later"), static key => new DeleteRange(KeyRange.Of(key)),
+            static _ => new Put("another key", "v"),
+        ];
+        foreach (var write in writes)
+        {
+            await using var replica = await StartAsync();
+            Assert.Equal(0, (await RestoreAsync(sample.File)).Status);
+            var entry = await replica.Client.ScanAsync(KeyRange.All).FirstAsync(static entry => entry.Lease == 0);
+            var revision = (await replica.Client.SendAsync(write(entry.Key))).Store!.Revision;
+
+            var ran = await RestoreAsync(sample.File, "--overwrite");
+
+            Assert.Matches("(?s)^1 .*has been used.*new cluster", $"{ran.Status} {ran.Error}");
+            Assert.Equal(revision, (await replica.Client.SendAsync(new GetStoreStatus())).Store!.Revision);
+        }
+    }
+
+    [ProgramFact("etcd", "etcdctl")]
+    public async Task A_restore_is_resumed_after_one_of_its_leases_has_ended()
+    {
+        var sample = (await EtcdSamples.GetAsync()).Small;
+        await using var replica = await StartAsync();
+        await RestoreAsync(sample.File);
+        await replica.Client.SendAsync(new RevokeLease(EtcdSamples.NegativeLease));
+
+        Assert.Equal(0, (await RestoreAsync(sample.File, "--overwrite")).Status);
+        Assert.Equal(sample.Keys, await KeysAsync(replica.Client));
     }
 
     [ProgramFact("etcd", "etcdctl")]

@@ -21,7 +21,8 @@ internal sealed class BackupFile(CliContext context, string path)
 
     /// <summary>The end of the line that reports a backup.</summary>
     public static string Leased(ExportSummary summary) =>
-        summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease";
+        (summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease")
+        + (summary.WithoutTimeToLive == 0 ? "" : $"; a restore needs --ttl for {summary.WithoutTimeToLive}");
 
     /// <param name="write">Writes the export to the stream.</param>
     public async Task<ExportSummary> WriteAsync(Func<Stream, Task<ExportSummary>> write, CancellationToken cancellation)

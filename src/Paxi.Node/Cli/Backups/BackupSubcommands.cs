@@ -127,7 +127,8 @@ internal static class BackupSubcommands
                 "With wpaxos, they are higher too. Placement rules that differ from those of the backup are reported, "
                 + "and not changed.",
                 "If the quota or the retention differs from that of the backup, the command prints how to set it.",
-                "A snapshot or db file of etcd 3.4 to 3.7 is an exception: its revisions and leases are restored.",
+                "A snapshot or db file of etcd 3.4 to 3.7 is an exception: its revisions and leases are restored. "
+                + "A cluster to which clients have written is refused, even with --overwrite.",
                 "Exit status: 0 success, 1 failed or the cluster already has keys, 2 the file is truncated or damaged, "
                 + "3 unknown whether the last keys were written.",
             ],
@@ -151,8 +152,7 @@ internal static class BackupSubcommands
                         return call.NotDone(Outcome.Failed, "failed, without effect",
                             $"the cluster already has keys, such as {Inputs.Quote(key)}; restore into a new one"
                             + (input.IsOfEtcd
-                                ? ". Use --overwrite only to resume a restore before any client has written, "
-                                    + "because it gives the keys their old revisions again"
+                                ? ", or use --overwrite to resume an interrupted restore"
                                 : ", or use --overwrite"));
                     }
 
@@ -185,7 +185,7 @@ internal static class BackupSubcommands
             return async (call, protocol) =>
             {
                 await RestoreQuota.CheckAsync(cluster, RestoreQuota.NeededBy(snapshot, protocol), cancellation);
-                return await new EtcdRestore(context, call, snapshot, cancellation).RunAsync();
+                return await new EtcdRestore(context, call, snapshot, cancellation).RunAsync(protocol);
             };
         }
 
@@ -238,8 +238,7 @@ internal static class BackupSubcommands
         }
 
         var when = summary.Revision > 0 ? $" at revision {summary.Revision}" : $", {QuorumBackup.GuaranteeOf(summary)}";
-        var leased = BackupFile.Leased(summary)
-            + (summary.WithoutTimeToLive > 0 ? $"; a restore needs --ttl for {summary.WithoutTimeToLive}" : "");
+        var leased = BackupFile.Leased(summary);
         var checksum = summary.HasChecksum ? "the checksum is correct" : "the file is complete, but has no checksum";
         var rules = placement is null ? "" : $"; saved with {placement.Settings}";
         return call.Done($"{checksum}: {Keys(summary.Keys)}{when}{leased}{rules}", json =>

@@ -6,6 +6,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Client.Sessions;
 using Paxi.Node.Administration;
 using Paxi.Node.Common;
+using Paxi.Node.Embedded;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
@@ -43,15 +44,20 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
     private long Revision => reports.Values.Max(static status => Math.Max(status.Revision, status.Configured));
 
-    public static async Task<ClusterFloors> ReadAsync(IClusterAccess cluster, CancellationToken cancellation)
+    public static async Task<ClusterFloors> ReadAsync(IClusterAccess cluster, CancellationToken cancellation) =>
+        cluster.IsForwarded ? new(cluster, []) : await AskAsync(cluster, cluster.Admin, cancellation);
+
+    /// <summary>Also asks through a forwarded port, which is enough to read the floors but not to raise them.</summary>
+    public static async Task<ClusterFloors> ReadAnyAsync(IClusterAccess cluster, CancellationToken cancellation)
     {
-        var answers = cluster.IsForwarded ? [] : await Task.WhenAll(cluster.Settings.Replicas
-            .Select(replica => cluster.Admin.AskAsync(replica, AdminCalls.Floors, cancellation)));
-        return new(cluster, answers.Where(static answer => answer.Value is not null)
-            .ToDictionary(static answer => answer.Id, static answer => answer.Value!))
+        if (!cluster.IsForwarded)
         {
-            Answers = answers,
-        };
+            return await ReadAsync(cluster, cancellation);
+        }
+
+        await using var channel = new AdminChannel(cluster.Settings) { IsForwarded = true };
+        using var admin = new AdminClient(new ReplicaApi(cluster.CreateHttpClient()), channel);
+        return await AskAsync(cluster, admin, cancellation);
     }
 
     /// <summary>Null for a protocol without floors.</summary>
@@ -66,13 +72,17 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         return new BackupOrigin(
             ClockFloor.Microseconds(DateTimeOffset.UtcNow),
             Math.Max(replay.HighestKeyRevision, epoch.Generation.RevisionFloor), epoch.Generation.FenceFloor,
-            SavedPlacement.Encode(PlacementDocument.InForce(epoch)));
+            SavedPlacement.Encode(PlacementDocument.InForce(epoch)), replay.ClusterId);
     }
 
     /// <param name="revision">The highest revision of a saved key.</param>
-    public BackupOrigin? ToOrigin(long revision) => Newest is not { } newest ? null : new(
+    public BackupOrigin? ToOrigin(long revision, string? clusterId) => Newest is not { } newest ? null : new(
         ClockFloor.Microseconds(DateTimeOffset.UtcNow), Math.Max(revision, Revision),
-        newest.Fence, SavedPlacement.Encode(newest.Placement));
+        newest.Fence, SavedPlacement.Encode(newest.Placement), clusterId);
+
+    /// <summary>Whether all keys and locks are known to continue above these numbers.</summary>
+    public bool AreAtLeast(long revision, long fence) =>
+        Newest is { } newest && ClockFloor.OfExistingKeys(newest.Revision) >= revision && newest.Fence >= fence;
 
     /// <summary>Raises the floors to the <see cref="ClockFloor"/>, or above the numbers that are known.</summary>
     /// <exception cref="DeniedException">The caller lacks the permission.</exception>
@@ -111,6 +121,18 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         {
             context.Error.WriteLine($"warning: {imprecise}.");
         }
+    }
+
+    private static async Task<ClusterFloors> AskAsync(
+        IClusterAccess cluster, AdminClient admin, CancellationToken cancellation)
+    {
+        var answers = await Task.WhenAll(cluster.Settings.Replicas
+            .Select(replica => admin.AskAsync(replica, AdminCalls.Floors, cancellation)));
+        return new(cluster, answers.Where(static answer => answer.Value is not null)
+            .ToDictionary(static answer => answer.Id, static answer => answer.Value!))
+        {
+            Answers = answers,
+        };
     }
 
     /// <summary>Waits for every voter that answers, because a write gets the floors of its proposer's epoch.</summary>

@@ -38,12 +38,18 @@ internal sealed class EtcdRestore(
         });
     }
 
-    public async Task<int> RunAsync()
+    public async Task<int> RunAsync(ClusterProtocol protocol)
     {
         Warn();
         StoreStatus status;
         try
         {
+            if (protocol.HasTotalOrder && await FindOtherWriteAsync() is { } write)
+            {
+                return call.NotDone(Outcome.Failed, "not restored", $"the cluster has been used: {write}. The snapshot "
+                    + "would set revisions back; restore it into a new cluster");
+            }
+
             // The empty write is a probe: a cluster that cannot restore refuses it before anything has changed.
             await WriteAsync([]);
         }
@@ -85,7 +91,7 @@ internal sealed class EtcdRestore(
         {
             var cause = status.Keys < snapshot.Keys
                 ? "Keys are missing because their leases have expired during the restore."
-                : "The others were there before; if etcd has deleted them since, restore into a new cluster.";
+                : "A client has written during the restore; stop the clients, and restore into a new cluster.";
             context.Error.WriteLine(
                 $"warning: The store has {BackupFile.Keys(status.Keys)}, and the file {snapshot.Keys}. {cause}");
         }
@@ -125,6 +131,30 @@ internal sealed class EtcdRestore(
             context.Error.WriteLine($"warning: The lease of {BackupFile.Keys(snapshot.Orphans)} is not in the file. "
                 + "Such keys are restored without a lease, and do not expire.");
         }
+    }
+
+    /// <returns>Null if the store holds only what an earlier attempt with this file can have left.</returns>
+    private async Task<string?> FindOtherWriteAsync()
+    {
+        var (scan, withoutLease) = (new Scan(KeyRange.All) { KeysOnly = true, Mode = ReadMode.Log }, 0);
+        ScanResult page;
+        do
+        {
+            page = (ScanResult)await SendAsync(scan);
+            if (page.Entries.FirstOrDefault(entry => !snapshot.Contains(entry)) is { } other)
+            {
+                return $"the key {Inputs.Quote(other.Key)} was not written from this file";
+            }
+
+            withoutLease += page.Entries.Count(static entry => entry.Lease == 0);
+            scan = page.HasMore ? scan with { Range = scan.Range.After(page.Entries[^1].Key) } : scan;
+        }
+        while (page.HasMore);
+
+        // An attempt passes the file's revision only when a lease expires, and it writes the other keys before that.
+        return page.Revision > snapshot.Revision && withoutLease < snapshot.KeysWithoutLease
+            ? $"it is at revision {page.Revision}, after the file's {snapshot.Revision}, and lacks keys of the file"
+            : null;
     }
 
     private async Task WriteAllAsync(IEnumerable<StoreEntry> entries)

@@ -1,8 +1,8 @@
+using System.CommandLine;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
@@ -18,6 +18,11 @@ internal static class ImportSubcommand
             "a file from paxi export, or a snapshot of a Paxi cluster from etcdctl snapshot save; "
             + "it may be gzipped; - reads standard input");
         var timeToLive = LeaseImport.CreateOption();
+        var keepRevisions = new Option<bool>("--keep-revisions")
+        {
+            Description = "import even if the cluster's revisions or fencing tokens are lower than the file's, "
+                + "and do not raise them",
+        };
         var common = new CommonOptions();
         var subcommand = new Subcommand(
             "import", HelpGroup.Store, "Import the keys of an export file", "paxi import keys.jsonl")
@@ -30,13 +35,14 @@ internal static class ImportSubcommand
                 + "neither is a lock that is held or has been used since.",
                 "The import is not atomic; after a failure, run it again.",
                 "In a new cluster without keys, revisions and fencing tokens are first raised as in a restore. "
-                + "That needs the members permission.",
+                + "That needs the members permission. Any other cluster must be the one that the file came from, or "
+                + "have reached the file's revisions, unless you pass --keep-revisions.",
                 "Exit status: 0 success, 1 failed, 2 the file is truncated or damaged, 3 unknown whether the last keys "
                 + "were written.",
             ],
         };
         subcommand.Add(file);
-        common.AddTo(subcommand, timeToLive);
+        common.AddTo(subcommand, timeToLive, keepRevisions);
         subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);
@@ -47,7 +53,8 @@ internal static class ImportSubcommand
                 return await StoreCall.RunAsync(
                     context, common, parsed, cluster,
                     call => ImportAsync(
-                        context, cluster, call, source, summary, parsed.GetValue(timeToLive), cancellation),
+                        context, cluster, call, source, summary, parsed.GetValue(timeToLive),
+                        parsed.GetValue(keepRevisions), cancellation),
                     cancellation);
             }
             catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
@@ -60,7 +67,7 @@ internal static class ImportSubcommand
 
     private static async Task<int> ImportAsync(
         CliContext context, IClusterAccess cluster, StoreCall call, ExportSource source, ExportSummary summary,
-        TimeSpan? timeToLive, CancellationToken cancellation)
+        TimeSpan? timeToLive, bool keepsRevisions, CancellationToken cancellation)
     {
         var written = 0L;
         LockImport? locks = null;
@@ -75,7 +82,7 @@ internal static class ImportSubcommand
             leases = new LeaseImport(call, protocol.HasTotalOrder, timeToLive, cancellation);
             locks = new LockImport(
                 command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation),
-                await preparation.BeforeImportAsync(call, cancellation));
+                await preparation.BeforeImportAsync(call, keepsRevisions, cancellation));
             if (!hasNoOrder && await markers.SetAsync(source.Needs) is { } unmarked)
             {
                 throw StoreClient.Fault(unmarked);
@@ -83,7 +90,7 @@ internal static class ImportSubcommand
 
             // In a cluster that is in use, the lock's holder still has this key, or has released it.
             Task<Reply> WriteLeasedAsync(ExportedKey entry) =>
-                LockWrites.IsLockLease(entry.Lease.Id) && !preparation.IsIntoNewCluster
+                entry.IsOfLock && !preparation.IsIntoNewCluster
                     ? Task.FromResult(locks.Skip())
                     : leases.WriteAsync(entry);
 

@@ -13,7 +13,7 @@ namespace Paxi.Node.Cli.Backups;
 /// Writes the keys that had a lease. Each lease starts again with its full time to live and its ID, so a holder that
 /// still runs can renew it. A key that has another lease by now belongs to that lease's holder, and is not changed.
 /// </summary>
-/// <param name="assumed">The time to live of a lease for which the file has none.</param>
+/// <param name="assumed">The time to live of a lease for which the file has none, except for a lock.</param>
 internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? assumed, CancellationToken cancellation)
 {
     /// <summary>The longest default of a lock, which is that of an Akka lease.</summary>
@@ -46,10 +46,12 @@ internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? 
     private SavedLease LeaseFor(ExportedKey entry)
     {
         var (id, saved) = entry.Lease;
-        var timeToLive = saved > TimeSpan.Zero ? saved : assumed ?? s_lockTimeToLive;
+        var timeToLive = saved > TimeSpan.Zero ? saved
+            : entry.LacksTimeToLive && assumed is { } chosen ? chosen
+            : s_lockTimeToLive;
 
         // A restore changes the order of a lock's queue, so neither its holder nor a waiter may keep a place in it.
-        if (LockWrites.IsLockKey(entry.Key, id))
+        if (entry.IsOfLock)
         {
             id = LeaseRenewer.NewId();
         }

@@ -5,7 +5,6 @@ using Paxi.Node.Backups;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
-using Paxi.Shared;
 
 namespace Paxi.Node.Cli.Backups;
 
@@ -141,19 +140,13 @@ internal sealed class QuorumBackup(
     /// <param name="revision">The highest revision of a saved key.</param>
     private async Task<BackupOrigin?> OriginAsync(long revision)
     {
-        var origin = (await ClusterFloors.ReadAsync(cluster, cancellation)).ToOrigin(revision);
-        if (origin is not null || !_protocol.HasFloors)
-        {
-            return origin;
-        }
+        var floors = await ClusterFloors.ReadAnyAsync(cluster, cancellation);
 
-        if (target.IsSealed)
-        {
-            context.Error.WriteLine("warning: The backup has no floors and no placement rules, because no replica "
-                + "reported them. Check that this machine reaches the servers' http-address.");
-        }
-
-        return new BackupOrigin(ClockFloor.Microseconds(DateTimeOffset.UtcNow), revision, Fence: 0, Placement: null);
+        // The floors may be ahead of the clock, and the saved keys need not show that.
+        return floors.Newest is null && _protocol.HasFloors
+            ? throw new InconsistentException("the floors of revisions and fencing tokens cannot be read, so a restore "
+                + $"could lower those numbers: {floors.Obstacle!.Reason}")
+            : floors.ToOrigin(revision, (call.Client as PaxiClient)?.ClusterId);
     }
 
     private sealed class InconsistentException(string message) : Exception(message);

@@ -22,10 +22,14 @@ internal sealed class RestorePreparation(
 
     private long? SavedAt => summary.Origin?.Time;
 
-    private long Revision => Aged(Math.Max(summary.Revision, summary.Origin?.Revision ?? 0));
+    private long SavedRevision => Math.Max(summary.Revision, summary.Origin?.Revision ?? 0);
 
     /// <summary>The bound on old fencing tokens, which may be revisions. Saved locks are raised separately.</summary>
-    private long Fence => Aged(Math.Max(summary.Revision, summary.Origin?.Fence ?? 0));
+    private long SavedFence => Math.Max(summary.Revision, summary.Origin?.Fence ?? 0);
+
+    private long Revision => Aged(SavedRevision);
+
+    private long Fence => Aged(SavedFence);
 
     /// <summary>Checks that the cluster can store every key as it was saved.</summary>
     /// <param name="timeToLive">The user's choice for leases that have none in the file.</param>
@@ -41,7 +45,7 @@ internal sealed class RestorePreparation(
         if (summary.WithoutTimeToLive > 0 && timeToLive is null)
         {
             throw Failed($"the file has no TTL for {BackupFile.Keys(summary.WithoutTimeToLive)} with a lease; "
-                + "take a new backup with this release, or choose their TTL with --ttl, such as --ttl 30d");
+                + "choose their TTL with --ttl, such as --ttl 30d");
         }
     }
 
@@ -63,45 +67,64 @@ internal sealed class RestorePreparation(
     }
 
     /// <summary>
-    /// An import is a restore only for an empty cluster. Any other one continues its own revisions, because raising
-    /// them would disturb the watches of other applications.
+    /// An import is a restore only for an empty cluster. Raising the revisions of any other one would disturb the
+    /// watches of other applications, so the user must decide if they are lower than the file's.
     /// </summary>
+    /// <param name="keepsRevisions">Whether the user accepts lower revisions and fencing tokens.</param>
     /// <returns>The lower bound for the tokens of imported locks; null if the protocol has a total order.</returns>
     /// <exception cref="PaxiException">The import must not proceed.</exception>
-    public async Task<LockFloor?> BeforeImportAsync(StoreCall call, CancellationToken cancellation)
+    public async Task<LockFloor?> BeforeImportAsync(StoreCall call, bool keepsRevisions, CancellationToken cancellation)
     {
-        if (!protocol.HasTotalOrder)
+        if (!keepsRevisions)
         {
-            if (!await IsEmptyAsync(call))
+            var (isNew, isBehind) = protocol.HasTotalOrder
+                ? await CompareRevisionAsync(call, cancellation)
+                : await CompareFloorsAsync(call, cancellation);
+            if (isNew)
             {
-                return WithoutFloors();
+                IsIntoNewCluster = true;
+                return await BeforeRestoreAsync(call, placement: null, cancellation);
             }
 
-            IsIntoNewCluster = true;
-            await CheckQuotaAsync(cancellation);
-            return await RaiseAsync(call, await ReadFloorsAsync(cancellation), cancellation);
+            if (isBehind)
+            {
+                throw Failed("this cluster may issue lower revisions or fencing tokens than the file's cluster did. "
+                    + "If clients keep those numbers, first run "
+                    + $"`paxi bump-revision --above {Math.Max(Revision, Fence)}`, which ends the watches and locks of "
+                    + "all applications. Otherwise pass --keep-revisions");
+            }
         }
 
-        // A store that has reached the file's revision may be the one that the file came from.
+        return protocol.HasTotalOrder ? null : WithoutFloors();
+    }
+
+    private async Task<(bool IsNew, bool IsBehind)> CompareRevisionAsync(StoreCall call, CancellationToken cancellation)
+    {
+        // Here the tokens are revisions, and those of a file with an origin have followed the clock.
+        var highest = Math.Max(Math.Max(SavedRevision, SavedFence), SavedAt ?? 0);
         var status = await call.DoAsync<StoreStatus>(new GetStoreStatus());
-        var isBehind = status.Revision < Math.Max(summary.Revision, summary.Origin?.Revision ?? 0);
-        if (status.Keys == 0 && (status.Revision <= 1 || isBehind))
+        var isBehind = status.Revision < highest;
+        var isNew = status.Keys == 0 && (status.Revision <= 1 || isBehind);
+        return (isNew, !isNew && isBehind && !await ClusterProtocol.HasRevisionsOffAsync(call, cluster, cancellation));
+    }
+
+    /// <summary>Each key counts by itself, so only the floors can show that another cluster is not behind.</summary>
+    private async Task<(bool IsNew, bool IsBehind)> CompareFloorsAsync(StoreCall call, CancellationToken cancellation)
+    {
+        var isNew = await IsEmptyAsync(call);
+        var isOwnFile = summary.Origin?.Cluster is { } id && id == (call.Client as PaxiClient)?.ClusterId;
+        if (isNew || isOwnFile || (SavedRevision, SavedFence) is (0, 0))
         {
-            IsIntoNewCluster = true;
-            await CheckQuotaAsync(cancellation);
-            await BumpAsync(call, cancellation);
-        }
-        else if (isBehind)
-        {
-            Warn($"The file has higher revisions than this cluster, which is at {status.Revision}. If clients keep "
-                + "revisions or fencing tokens of the file's cluster, run `paxi bump-revision` before you start them.");
+            return (isNew, false);
         }
 
-        return null;
+        return (false, protocol.HasFloors
+            ? !(await ClusterFloors.ReadAnyAsync(cluster, cancellation)).AreAtLeast(SavedRevision, SavedFence)
+            : protocol.HasKeyRevisions && !protocol.HasFloorSetting);
     }
 
     /// <summary>False for a user who may read only some keys, and for a protocol without scans.</summary>
-    private async Task<bool> IsEmptyAsync(StoreCall call)
+    private static async Task<bool> IsEmptyAsync(StoreCall call)
     {
         try
         {
@@ -111,14 +134,6 @@ internal sealed class RestorePreparation(
         catch (PaxiException fault) when (fault.Reply is { Store: StoreRefusal }
             or { FailureKind: FailureKind.PermissionDenied or FailureKind.Unsupported or FailureKind.Invalid })
         {
-            if (protocol.HasKeyRevisions)
-            {
-                Warn("The revisions are not raised, because it is unknown whether the "
-                    + $"cluster is empty: {ValueText.Escape(fault.Reply.Error ?? "")}. If clients keep revisions or "
-                    + "fencing tokens of another cluster, run `paxi bump-revision` before you start them. That "
-                    + "revokes every lock in the cluster, including those of other applications.");
-            }
-
             return false;
         }
     }
