@@ -87,7 +87,7 @@ internal static class TransportCheck
         }
 
         if (!isOurs && isReplica && !hasSetup && own.Protocol == ReplicaAddresses.Secure
-            && !ChecksCallers(config))
+            && !ReplicaAddresses.AkkasTlsChecksCallers(config))
         {
             Logging.GetLogger(system, typeof(TransportCheck)).Warning(
                 "{0}.ssl does not check the certificates of inbound peers (suppress-validation, "
@@ -148,8 +148,4 @@ internal static class TransportCheck
                 + $"; remove the setting, or set {Ours} ({settings.AkkaSource})");
         }
     }
-
-    /// <summary>Whether Akka's own TLS, if it is enabled, admits only callers with a valid certificate.</summary>
-    internal static bool ChecksCallers(Config config) => !config.GetBoolean($"{Section}.ssl.suppress-validation")
-        && config.GetBoolean($"{Section}.ssl.require-mutual-authentication", true);
 }

@@ -10,9 +10,9 @@ namespace Paxi.Actors.Tests.Clients;
 public sealed class CompletionTests
 {
     [Fact]
-    public void Of_the_remoting_package_an_editor_offers_only_the_settings() => Assert.Equal(
-        ["ConfigurationException", "JournalKind", "PaxiSettings", "ReplicaAddress", "SettingsOverrides",
-            "SocketDefaults"],
+    public void Of_the_remoting_package_an_editor_offers_only_the_settings_and_the_clock() => Assert.Equal(
+        ["ActorSystemClock", "ConfigurationException", "JournalKind", "PaxiSettings", "ReplicaAddress",
+            "SettingsOverrides", "SocketDefaults"],
         typeof(PaxiSettings).Assembly.ExportedTypes.Where(IsOffered).Select(static type => type.Name).Order());
 
     [Fact]

@@ -57,7 +57,7 @@ public static class Exposure
 
         // With TLS, Akka.Remote demands a certificate. The other ports must not undo that, even on loopback.
         var hasTls = settings.Tls is not null
-            || (ReplicaAddresses.HasAkkasTls(akka) && TransportCheck.ChecksCallers(akka));
+            || (ReplicaAddresses.HasAkkasTls(akka) && ReplicaAddresses.AkkasTlsChecksCallers(akka));
         var open = Ports(replicas, akka).Where(IsOpen).ToList();
         if (open.Count == 0)
         {
