@@ -300,12 +300,20 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("off", true, true)]
-    [InlineData("local", false, true)]
-    [InlineData("on", false, false)]
-    public async Task The_replica_applies_epochs_changes(string setting, bool forbidsLocal, bool forbidsOthers)
+    [InlineData("off", false, true, true)]
+    [InlineData("local", true, false, true)]
+    [InlineData("on", false, false, true)]
+    [InlineData("on", true, false, false)]
+    public async Task The_replica_applies_epochs_changes(
+        string setting, bool hasUsers, bool forbidsLocal, bool forbidsOthers)
     {
-        await using var shop = new Application(1) { Settings = $"epochs.changes = {setting}" };
+        const string Access = """
+            access { token = r, anonymous = [read, write, members], users.replicas { token = r, may = [replicate] } }
+            """;
+        await using var shop = new Application(1)
+        {
+            Settings = $"epochs.changes = {setting}\n{(hasUsers ? Access : "")}",
+        };
         await shop.StartAsync();
         await using var access = Open(shop);
 
@@ -336,8 +344,9 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         Assert.Equal(AdminOutcome.Unsupported, await SendFromElsewhereAsync(shop, (AdminOperation)200, null));
         foreach (var arguments in (object?[])[null, "text", new { Revision = 1 }, new RaiseFloors(-1, 0)])
         {
-            var outcome = await SendFromElsewhereAsync(shop, AdminOperation.RaiseFloors, arguments);
-            Assert.Equal(AdminOutcome.Refused, outcome);
+            var request = AdminJson.Write((byte)AdminOperation.RaiseFloors, arguments);
+            var reply = await shop.Systems[0].ActorSelection("/user/paxi/roster").Ask<byte[]>(request, s_timeout);
+            Assert.Equal(AdminOutcome.Refused, (AdminOutcome)reply[0]);
         }
 
         await ExpectAsync(1, "has no placement rules", $"placement --at {shop.At}");

@@ -262,7 +262,7 @@ public sealed class RivalTests : IDisposable
     [Fact]
     public void Replicas_that_a_serving_quorum_cannot_admit_suggest_no_lossy_backup_and_no_bootstrap()
     {
-        var cluster = Make(nodes: 4, settings: "bootstrap = off, quorum { q1 = 3, q2 = 2 }");
+        var cluster = Make(nodes: 4, settings: "quorum { q1 = 3, q2 = 2 }");
         cluster.Start();
         Run(5);
         ReplicaId[] lost = [.. cluster.Replicas.TakeLast(2)];

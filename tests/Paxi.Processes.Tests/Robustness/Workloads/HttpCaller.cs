@@ -57,7 +57,6 @@ internal sealed class HttpCaller(ClusterUnderTest cluster)
         ended.CancelAfter(Timeout);
         await using var health = new Timer(EndIfFailed, null, HealthInterval, HealthInterval);
         using var request = new HttpRequestMessage(method, new Uri(replica.Rest, $"/v1/{path}"));
-        request.Headers.Add("Paxi-Api", "1");
         if (header.Value is not null)
         {
             request.Headers.Add(header.Name, header.Value);
