@@ -3,7 +3,7 @@ using Paxi.Tests;
 
 namespace Paxi.Upgrade;
 
-/// <summary>The configuration files of three replicas, before and after the upgrade steps of CHANGELOG.md.</summary>
+/// <summary>The configuration files of three replicas. The upgrade steps of CHANGELOG.md leave them as they are.</summary>
 /// <param name="isListed">
 /// True for one zone whose file lists all addresses, and relies on the defaults. False for seed nodes in three zones,
 /// as the README of the previous release sets them up.
@@ -15,9 +15,6 @@ internal sealed class Deployment(string algorithm, bool isListed)
     /// <summary>Snapshots are frequent, so that a restarted replica receives one from the other build.</summary>
     private const string Snapshots = "snapshot { every-slots = 2000, retain-slots = 200 }";
 
-    /// <summary>The upgrade steps delete these settings. A rollback puts them back.</summary>
-    private static readonly string[] DeletedSettings = ["reserve-v1"];
-
     public string Algorithm => algorithm;
 
     public string Name => isListed ? $"{algorithm}:listed" : algorithm;
@@ -28,13 +25,10 @@ internal sealed class Deployment(string algorithm, bool isListed)
 
     private string Grid => algorithm == "wpaxos" && !isListed ? "grid.fz = 1" : "";
 
-    /// <summary>The file with which the previous release runs.</summary>
-    public string OldFile(int index) => isListed
+    /// <summary>The file with which both releases run.</summary>
+    public string FileOf(int index) => isListed
         ? Addresses.Configuration($"id = \"{Addresses.Id(index)}\"\nalgorithm = {algorithm}\n{Snapshots}")
         : SeedNodeFile(index);
-
-    public string NewFile(int index) => string.Join('\n', OldFile(index).Split('\n')
-        .Where(static line => !DeletedSettings.Contains(line.Split('=')[0].Trim())));
 
     private string SeedNodeFile(int index)
     {

@@ -15,14 +15,12 @@ internal sealed class Replicas : IAsyncDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("paxi-upgrade-").FullName;
     private readonly Deployment _deployment;
-    private readonly string _oldProgram;
     private readonly TestProcess[] _running = new TestProcess[Deployment.Count];
     private readonly ConcurrentBag<TestProcess> _all = [];
 
     public Replicas(Deployment deployment, string oldProgram)
     {
         _deployment = deployment;
-        _oldProgram = oldProgram;
         File.WriteAllText(ClientFile, deployment.ClientFile);
     }
 
@@ -56,7 +54,7 @@ internal sealed class Replicas : IAsyncDisposable
     public void Start(int index, string program)
     {
         var file = Path.Combine(_directory, $"{Id(index)}.hocon");
-        File.WriteAllText(file, program == _oldProgram ? _deployment.OldFile(index) : _deployment.NewFile(index));
+        File.WriteAllText(file, _deployment.FileOf(index));
         _running[index] = Launch([program, "server", "--config", file, "--data", Path.Combine(_directory, "data")]);
     }
 

@@ -1,34 +1,32 @@
 namespace Paxi.Remoting.Configuration;
 
 /// <summary>
-/// The settings that no longer exist. In a user's configuration, each is an error that gives its advice. In what a peer
-/// sends or a replica has saved, it is ignored, because nobody can edit that.
+/// The settings that no longer exist. A file may keep one with the value that describes this release, because replicas
+/// of the previous release share that file during an upgrade, and are unsafe without the line. Any other value is an
+/// error. In what a peer sends or a replica has saved, they are ignored, because nobody can edit that.
 /// </summary>
 internal static class RemovedSettings
 {
     private static readonly Setting[] All =
     [
-        new("bootstrap", "starting a replica never creates a cluster, and `paxi bootstrap` does"),
-        new("reserve-v1", "the paths below /v1/ always belong to the HTTP API") { ValueForPeers = "on" },
+        new("bootstrap", IsOn: false, "starting a replica never creates a cluster, and `paxi bootstrap` does"),
+        new("reserve-v1", IsOn: true, "the paths below /v1/ always belong to the HTTP API"),
     ];
 
     /// <summary>What a peer of the previous release must inherit to behave like this one.</summary>
-    public static IEnumerable<KeyValuePair<string, string>> ForPeers =>
-        from setting in All
-        where setting.ValueForPeers is not null
-        select KeyValuePair.Create(setting.Key, setting.ValueForPeers!);
+    public static IEnumerable<KeyValuePair<string, string>> ForPeers => [new("reserve-v1", "on")];
 
     /// <param name="key">Relative to <c>paxi</c>.</param>
-    public static bool Contains(string key) => Refusal(key) is not null;
+    public static bool Contains(string key) => Array.Exists(All, setting => setting.Key == key);
 
-    /// <summary>The error message for a removed setting; null for any other key.</summary>
-    /// <param name="key">Relative to <c>paxi</c>.</param>
-    public static string? Refusal(string key) => Array.Find(All, setting => setting.Key == key) is { } found
-        ? $"paxi.{key} no longer exists: {found.Advice}; delete this line"
-        : null;
-
-    private sealed record Setting(string Key, string Advice)
+    /// <summary>The error message for a removed setting with this value; null if the value does no harm.</summary>
+    /// <param name="key">One for which <see cref="Contains"/> is true.</param>
+    public static string? Refusal(string key, string? value)
     {
-        public string? ValueForPeers { get; init; }
+        var setting = All.Single(setting => setting.Key == key);
+        var isHarmless = setting.IsOn ? value is "on" or "true" or "yes" : value is "off" or "false" or "no";
+        return isHarmless ? null : $"paxi.{key} no longer exists: {setting.Advice}; delete this line";
     }
+
+    private sealed record Setting(string Key, bool IsOn, string Advice);
 }

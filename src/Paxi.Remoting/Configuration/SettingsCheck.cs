@@ -82,9 +82,14 @@ internal static class SettingsCheck
         foreach (var (key, value) in written.Items)
         {
             var path = prefix + key;
-            if (RemovedSettings.Refusal(path) is { } refusal)
+            if (RemovedSettings.Contains(path))
             {
-                return new SettingFault(key, refusal);
+                if (RemovedSettings.Refusal(path, SettingKind.TextOf(path, value)) is { } refusal)
+                {
+                    return new SettingFault(key, refusal);
+                }
+
+                continue;
             }
 
             if (!reference.Items.TryGetValue(key, out var standard))

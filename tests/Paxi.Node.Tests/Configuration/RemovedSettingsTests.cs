@@ -17,9 +17,16 @@ public sealed class RemovedSettingsTests : ConfigurationFiles
         }
         """;
 
+    [Theory]
+    [InlineData("reserve-v1", "off")]
+    [InlineData("bootstrap", "on")]
+    public void A_file_that_asks_for_removed_behavior_is_refused_with_advice(string key, string value) =>
+        Assert.Matches(
+            $@"^paxi\.{key} no longer exists: .*; delete this line \(test\.hocon", RefusedPaxi($"{key} = {value}"));
+
     [Fact]
-    public void A_file_with_a_removed_setting_is_refused_with_advice() => Assert.Matches(
-        @"^paxi\.reserve-v1 no longer exists: .*; delete this line \(test\.hocon", RefusedPaxi("reserve-v1 = on"));
+    public void A_file_that_the_previous_release_shares_keeps_the_lines_that_make_it_safe() =>
+        Assert.True(LoadPaxi("reserve-v1 = on, bootstrap = off, admin = on").Admin);
 
     [Fact]
     public void A_removed_setting_of_a_peer_or_a_saved_copy_is_ignored()

@@ -40,8 +40,8 @@ public sealed class AcceptLossSwarmTests : IDisposable
     public void Only_the_writes_of_the_lost_zone_are_lost(int seed)
     {
         var hasRules = seed % 3 > 0;
-        var settings = $"{(hasRules ? LossCluster.Rules : "")}snapshot.every-slots = {(seed % 4 < 2 ? 16 : 10_000)}\n"
-            + (seed % 3 == 2 ? "read = leader" : "");
+        var settings = (hasRules ? LossCluster.Rules : "grid.fz = 0\n")
+            + $"snapshot.every-slots = {(seed % 4 < 2 ? 16 : 10_000)}\n" + (seed % 3 == 2 ? "read = leader" : "");
         var options = new ClusterOptions { Seed = (ulong)seed, Network = new NetworkOptions { Loss = 0.01 } };
         var zones = _zones = new LossCluster(settings, nodes: seed % 2 == 0 ? 3 : 1, options);
         var cluster = zones.Cluster;

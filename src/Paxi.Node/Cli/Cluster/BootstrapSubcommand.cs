@@ -91,7 +91,7 @@ internal static class BootstrapSubcommand
         if (outcome.Last.IsOutside)
         {
             context.Error.WriteLine(
-                $"{context.NameOf(Name)}: the replica that answered does not serve in that cluster; its log says why");
+                "warning: A cluster exists, but the replica that answered does not serve in it. Its log says why.");
         }
 
         if (isJson)
