@@ -16,7 +16,7 @@ if (args is not [var before, var after, var name, var time] || name.Split(':') i
     return 2;
 }
 
-await using var replicas = new Replicas(new Deployment(algorithm, isListed: name != algorithm), before);
+await using var replicas = new Replicas(new Deployment(algorithm, isListed: name != algorithm));
 // Whoever ends this program early must find no replica left.
 using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => replicas.KillAll());
 using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => replicas.KillAll());

@@ -18,7 +18,7 @@ internal sealed class Replicas : IAsyncDisposable
     private readonly TestProcess[] _running = new TestProcess[Deployment.Count];
     private readonly ConcurrentBag<TestProcess> _all = [];
 
-    public Replicas(Deployment deployment, string oldProgram)
+    public Replicas(Deployment deployment)
     {
         _deployment = deployment;
         File.WriteAllText(ClientFile, deployment.ClientFile);

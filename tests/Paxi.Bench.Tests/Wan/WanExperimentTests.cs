@@ -107,7 +107,7 @@ public class WanExperimentTests
             WarmUp = TimeSpan.FromSeconds(0.5),
             Length = TimeSpan.FromSeconds(0.3),
             Costs = new MessageCosts(TimeSpan.FromMicroseconds(25), TimeSpan.FromMicroseconds(25), TimeSpan.Zero),
-            Configuration = "batch.pace = 2ms, batch.pipeline = 8",
+            Configuration = "grid.fz = 0, batch.pace = 2ms, batch.pipeline = 8",
         }).Run.Report.OperationsPerSecond;
     }
 
