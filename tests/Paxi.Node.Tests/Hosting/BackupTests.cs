@@ -300,7 +300,7 @@ public sealed class BackupTests
         {
             Assert.StartsWith("0 ", await RunAsync(cluster, ["backup", file, .. options]), StringComparison.Ordinal);
             Assert.Matches(
-                "\"revision\":7[0-9]{16},\"fence\":8[0-9]{16},\"placement\".*ca/",
+                "\"revision\":7[0-9]{16},\"fence\":8[0-9]{16},\"cluster\":\"\\w{16}\",\"placement\".*ca/",
                 await RunAsync(cluster, "restore", file, "--verify", "--json"));
         }
 

@@ -69,6 +69,10 @@ public sealed class ReplicaBackupTests : IDisposable
     {
         await using var cluster = new TestCluster(2, "algorithm = wpaxos");
         await cluster.StartAsync(1, 2);
+
+        // A replica that is still catching up may fetch the key's state, and then executes no command.
+        await cluster.UntilAsync("1.2 has caught up", async () =>
+            (await cluster[2].StatusAsync(CancellationToken.None)).Find("learner", "caught-up") == "yes");
         await cluster.PutAsync(1, "k", "v");
         await cluster.UntilAsync("1.2 has the write", async () =>
             (await cluster[2].StatusAsync(CancellationToken.None)).Find("learner", "commands") is not (null or "0"));
