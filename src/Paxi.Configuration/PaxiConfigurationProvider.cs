@@ -50,7 +50,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
             // One replica's copy may lack any key, so it suffices only for an application that can start without them.
             var scanning = source.Optional
                 ? ScanAsync(client, source.LoadTimeout / 2, timeout.Token)
-                : ScanCompletelyAsync(client, timeout.Token);
+                : ScanCompletelyAsync(client, timeout.Token).WaitAsync(timeout.Token);
             scanned = scanning.GetAwaiter().GetResult();
             Publish();
         }
