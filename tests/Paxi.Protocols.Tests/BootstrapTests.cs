@@ -67,6 +67,29 @@ public sealed class BootstrapTests
         Assert.Equal(ReplicaState.Starting, founders.Cluster.StatusOf(founders.Ids[0])!.State);
     }
 
+    /// <summary>With majorities, the old and the new disk of 2.1 would each decide a cluster.</summary>
+    [Fact]
+    public void A_founder_that_loses_its_disk_between_two_requests_causes_no_second_cluster()
+    {
+        using var founders = new Founders("paxos", zones: 3, seed: 3);
+        var (ids, network) = (founders.Ids, founders.Cluster.Network);
+        founders.Run(TimeSpan.FromSeconds(1));
+        network.Partition(["3.1"]);
+        Assert.Equal(BootstrapState.Proposed, founders.Ask(ids[0]).State);
+        founders.Run(TimeSpan.FromSeconds(2));
+
+        network.Heal();
+        network.Partition(["1.1"]);
+        founders.Restart(ids[1], losesDisk: true);
+        founders.Run(TimeSpan.FromSeconds(2));
+        Assert.Equal(BootstrapState.Proposed, founders.Ask(ids[2]).State);
+        founders.Run(TimeSpan.FromSeconds(2));
+        network.Heal();
+
+        var reported = ids.Select(id => founders.Bootstrap(id).ClusterId).ToList();
+        Assert.Single(reported.Concat(founders.ClusterIds).Distinct());
+    }
+
     /// <summary>
     /// Callers ask any founder and do not wait for the answer, as if they had died. Meanwhile founders restart, lose
     /// their disks or are cut off. One disk is never lost.
