@@ -3,7 +3,7 @@ using Paxi.Tests;
 
 namespace Paxi.Upgrade;
 
-/// <summary>The configuration files of three replicas. The upgrade steps of CHANGELOG.md leave them as they are.</summary>
+/// <summary>The configuration files of three replicas, which the upgrade steps leave as they are.</summary>
 /// <param name="isListed">
 /// True for one zone whose file lists all addresses, and relies on the defaults. False for seed nodes in three zones,
 /// as the README of the previous release sets them up.

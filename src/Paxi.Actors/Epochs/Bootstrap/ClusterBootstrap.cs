@@ -26,7 +26,7 @@ internal sealed class ClusterBootstrap(
 
     private TimeSpan _startedAt;
 
-    /// <summary>Whether a request has found all founders present. The proposal is then repeated until it ends.</summary>
+    /// <summary>Whether a request has found all founders. The proposal is then repeated until it ends.</summary>
     private bool _isRequested;
 
     /// <summary>Whether this replica is a founder that knows of no cluster.</summary>
@@ -87,7 +87,7 @@ internal sealed class ClusterBootstrap(
             + "new cluster; each must keep running, and none may have been started to join a cluster");
     }
 
-    /// <summary>Checks whether the first epoch should be proposed. Otherwise it reports why the replica waits.</summary>
+    /// <summary>Checks whether to propose the first epoch. Otherwise it reports why the replica waits.</summary>
     /// <returns>The voter that should propose first; null if none should.</returns>
     public ReplicaId? Check()
     {
