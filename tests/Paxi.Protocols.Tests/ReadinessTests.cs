@@ -265,23 +265,7 @@ public sealed class ReadinessTests : IDisposable
         Assert.Null(ProblemOf(_cluster.Spares[0]));
     }
 
-    [Theory]
-    [InlineData("paxos")]
-    [InlineData("abd")]
-    public void Peers_of_a_release_without_keepalives_count_while_they_answer(string algorithm)
-    {
-        Start(algorithm, sendsKeepalives: false);
-        _cluster.SendsKeepalives = true;
-        _cluster.Node(s_last).Restart();
-        Run(2);
-        Throughout(12, AssertAllConnected);
-
-        Cut(inbound: true, outbound: true);
-        Run(4);
-        Assert.Equal(ProblemKind.NoQuorum, ProblemOf(s_last)?.Kind);
-    }
-
-    private void Start(string algorithm, string settings = "", int zones = 3, bool sendsKeepalives = true)
+    private void Start(string algorithm, string settings = "", int zones = 3)
     {
         var options = new ClusterOptions
         {
@@ -291,7 +275,7 @@ public sealed class ReadinessTests : IDisposable
             Settings = algorithm == "wpaxos" && zones > 1 ? $"grid.fz = 1, {settings}" : settings,
             Network = new NetworkOptions { Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(20)) },
         };
-        _cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options) { SendsKeepalives = sendsKeepalives };
+        _cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options) { SendsKeepalives = true };
         _cluster.Start();
         Run(4);
         Write(s_first, "key");

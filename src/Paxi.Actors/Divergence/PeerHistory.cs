@@ -42,9 +42,6 @@ internal sealed class PeerHistory(ulong journal)
     public bool SharesHistory => Lineage is not null && !IsDisputed
         && _logs.All(static log => !log.Key.IsCompared || log.Value.AgreesAt >= 0);
 
-    /// <summary>The number of envelopes without a stamp from the peer, counted up to a limit.</summary>
-    public int UnstampedEnvelopes { get; set; }
-
     /// <summary>Whether the peer's last stamp had <see cref="StampFlags.CannotStore"/>.</summary>
     public bool CannotStore { get; set; }
 

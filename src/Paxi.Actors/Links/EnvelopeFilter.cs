@@ -88,17 +88,16 @@ internal sealed class EnvelopeFilter(
 
     private bool IsFromPeer(Envelope envelope, Address? sender, PeerLocator locator)
     {
-        // Most envelopes have neither a sender nor a stamp, and say nothing about addresses. The locator needs them
-        // only from releases up to 0.2.0, which never send a stamp.
-        var link = peers.Find(envelope.From);
-        if (sender is null && (link is null || (link.HasStamps && envelope.Stamp.IsEmpty)))
+        // Most envelopes have neither a sender nor a stamp, and say nothing about addresses. Every replica names itself
+        // with a stamp, so nothing shows which process has sent a stamp without a sender.
+        if (sender is null)
         {
-            return true;
+            return envelope.Stamp.IsEmpty;
         }
 
+        var link = peers.Find(envelope.From);
         var stamp = envelope.Stamp.IsEmpty ? null : EnvelopeStamp.TryRead(envelope.Stamp);
-        link?.HasStamps |= stamp is not null;
-        if (link is null && sender is not null && IsFromFormerCluster(envelope, stamp))
+        if (link is null && IsFromFormerCluster(envelope, stamp))
         {
             locator.Addresses.Suggest(envelope.From, sender);
         }

@@ -9,10 +9,6 @@ namespace Paxi.Actors.Links;
 // are compared only within an epoch, so other envelopes prove nothing. Each stamp says whether its sender hears the
 // receiver, which proves the other direction. Busy links carry stamps anyway. On a quiet link, such as the one between
 // two followers, each side sends an empty envelope with a stamp once a second: a keepalive.
-//
-// Releases 0.3.0 and 0.4.0 send no keepalives, but answer one that asks. Their stamps show that they have accepted an
-// envelope since this replica started, but not when. Earlier releases have no stamps, so only their idle heartbeats
-// count, with a longer timeout.
 
 /// <summary>The state of the link with a peer.</summary>
 internal enum ContactState
@@ -34,9 +30,8 @@ internal enum ContactState
 
 /// <summary>Tracks the <see cref="ContactState"/> of each peer. Only the links call it.</summary>
 /// <param name="electionTimeout">A cluster that is configured for long delays gets a longer timeout.</param>
-/// <param name="maxSilence">The timeout for a peer of a release up to 0.2.0, which sends no stamps.</param>
 internal sealed class PeerContacts(
-    TrackedJournal journal, HashedLogs logs, TimeSpan electionTimeout, TimeSpan maxSilence, QuorumContact published)
+    TrackedJournal journal, HashedLogs logs, TimeSpan electionTimeout, QuorumContact published)
 {
     /// <summary>How often the links look for peers that need a keepalive.</summary>
     public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
@@ -51,9 +46,7 @@ internal sealed class PeerContacts(
     public ContactState StateOf(ReplicaId id, TimeSpan now)
     {
         var peer = PeerOf(id);
-        var hasNoStamps = peer is { Contact: ContactState.Connected, Flags: null };
-        var timeout = hasNoStamps && maxSilence > Timeout ? maxSilence : Timeout;
-        return peer.Since is { } since && now > Saturation.InboundTimeoutStart(since, id) + timeout
+        return peer.Since is { } since && now > Saturation.InboundTimeoutStart(since, id) + Timeout
             ? ContactState.Silent
             : peer.Contact;
     }
@@ -85,8 +78,7 @@ internal sealed class PeerContacts(
     public bool NeedsKeepalive(ReplicaId id, TimeSpan now) => now >= PeerOf(id).NextKeepalive;
 
     /// <summary>Whether a keepalive must ask for an answer, because none would come soon otherwise.</summary>
-    public bool NeedsAnswer(ReplicaId id, TimeSpan now) =>
-        StateOf(id, now) != ContactState.Connected || PeerOf(id).Flags?.HasFlag(StampFlags.ReportsContact) != true;
+    public bool NeedsAnswer(ReplicaId id, TimeSpan now) => StateOf(id, now) != ContactState.Connected;
 
     /// <summary>Adds the state of the link to a stamp that leaves now.</summary>
     /// <param name="hasRoles">False if this replica drops the protocol's messages.</param>
@@ -113,14 +105,13 @@ internal sealed class PeerContacts(
         if (stamp is not null)
         {
             // A stamp that does not know the current run refers to the process before a restart.
-            var isHeard = stamp.Seen?.IsSameRun(journal.Lineage.Position) == true
-                && (stamp.Has(StampFlags.Hears) || !stamp.Has(StampFlags.ReportsContact));
-            (peer.Flags, peer.Contact) = (stamp.Flags, isHeard ? ContactState.Connected : ContactState.OneWay);
+            var isHeard = stamp.Seen?.IsSameRun(journal.Lineage.Position) == true && stamp.Has(StampFlags.Hears);
+            peer.Contact = isHeard ? ContactState.Connected : ContactState.OneWay;
             peer.OwnsNoKeys = stamp.OwnsNoKeys;
         }
         else if (isNew)
         {
-            peer.Contact = peer.Flags is null ? ContactState.Connected : ContactState.OneWay;
+            peer.Contact = ContactState.OneWay;
         }
 
         return isNew;
@@ -143,9 +134,6 @@ internal sealed class PeerContacts(
         public TimeSpan? Since { get; set; }
 
         public TimeSpan NextKeepalive { get; set; } = TimeSpan.MinValue;
-
-        /// <summary>The flags of its last stamp; null if it has sent none.</summary>
-        public StampFlags? Flags { get; set; }
 
         /// <summary>The value in its last stamp.</summary>
         public bool OwnsNoKeys { get; set; }

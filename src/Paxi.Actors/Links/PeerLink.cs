@@ -45,9 +45,6 @@ internal sealed class PeerLink
     /// <summary>How the message tags in its last stamp conflict with this replica's; null if they do not.</summary>
     public string? TagConflict { get; set; }
 
-    /// <summary>Whether the peer has sent a stamp. Releases up to 0.2.0 never do.</summary>
-    public bool HasStamps { get; set; }
-
     /// <summary>The estimated size of the queued messages.</summary>
     public int QueuedBytes => _queue.Bytes;
 

@@ -27,7 +27,7 @@ internal sealed class PeerLocator
     private readonly Func<ReplicaId, IWireMessage[], EnvelopeStamp, Envelope?> _pack;
     private DivergenceGuard? _guard;
     private Epoch? _stored;
-    private (ReplicaId Id, Address? Address)[] _loggedDuplicates = [];
+    private (ReplicaId Id, Address Address)[] _loggedDuplicates = [];
 
     /// <param name="context">The context of the links actor.</param>
     /// <param name="pack">Builds an envelope for a peer. It returns null if an injected fault drops it.</param>
@@ -55,15 +55,14 @@ internal sealed class PeerLocator
 
     public bool HasAddress(ReplicaId id) => _transport.Find(id) is not null;
 
-    /// <summary>Each second process with a peer's ID, as <c>ID=ADDRESS</c>, or as <c>ID</c> alone.</summary>
-    public string[] Duplicates() =>
-        [.. Addresses.Duplicates(Now).Select(static one => $"{one.Id}={one.Address}".TrimEnd('='))];
+    /// <summary>Each second process with a peer's ID, as <c>ID=ADDRESS</c>.</summary>
+    public string[] Duplicates() => [.. Addresses.Duplicates(Now).Select(static one => $"{one.Id}={one.Address}")];
 
     public void OnRefused(SecondProcessRefused refused)
     {
         foreach (var id in _transport.ReplicasAt(refused.Name))
         {
-            Addresses.NoteDuplicate(id, _transport.Find(id)?.WithHost(refused.Source), isCertain: true, Now);
+            Addresses.NoteDuplicate(id, _transport.Find(id)!.WithHost(refused.Source), isCertain: true, Now);
         }
     }
 
@@ -73,7 +72,7 @@ internal sealed class PeerLocator
         var silent = voters.Where(voter => voter != _self && Addresses.IsSilent(voter, Now)).ToList();
         if (silent.Count > 0)
         {
-            silent.ForEach(voter => SendToAll(voter, [], _guard!.Probe()));
+            silent.ForEach(Probe);
             _context.System.EventStream.Publish(new PeersMissing(_context.Self));
         }
 
@@ -83,7 +82,7 @@ internal sealed class PeerLocator
             _log.Warning(
                 "{0} ignores a second process with the ID {1} at {2}. Stop it, and disable its service. "
                 + "If it is the successor, stop the old process instead, and check DNS.",
-                _self, id, address?.ToString() ?? "an unknown address");
+                _self, id, address);
         }
 
         _loggedDuplicates = duplicates;
@@ -94,20 +93,18 @@ internal sealed class PeerLocator
     /// this method answers that process where necessary, and returns false.
     /// </summary>
     /// <param name="cluster">This replica's cluster ID; 0 for none.</param>
-    public bool Admits(Envelope envelope, Address? sender, EnvelopeStamp? stamp, ulong cluster)
+    public bool Admits(Envelope envelope, Address sender, EnvelopeStamp? stamp, ulong cluster)
     {
         // An envelope of another cluster must change no address, and is left to the later checks. A replica without a
         // cluster ID cannot recognize another cluster, so it considers only the addresses that were suggested.
         var (id, theirs) = (envelope.From, envelope.Cluster != 0 ? envelope.Cluster : stamp?.Cluster ?? 0);
-        var mayBeForeign = cluster != 0
-            ? theirs != 0 && theirs != cluster
-            : sender is not null && !Addresses.AllOf(id).Contains(sender);
+        var mayBeForeign = cluster != 0 ? theirs != 0 && theirs != cluster : !Addresses.AllOf(id).Contains(sender);
         if (_guard is null || id == _self || mayBeForeign)
         {
             return true;
         }
 
-        if (sender is not null && stamp is not null && Addresses.JournalOf(id, stamp, envelope.Epoch, Now) is { } shown)
+        if (stamp is not null && Addresses.JournalOf(id, stamp, envelope.Epoch, Now) is { } shown)
         {
             ClusterIds.Find(_context.System)?.Processes.OnEnvelope(PeerInfo.NameOf(sender), shown);
         }
@@ -124,11 +121,7 @@ internal sealed class PeerLocator
             // From the epoch, a replaced journal learns that it must stop serving, and a moving one learns the voters.
             var needsEpoch = origin == SenderProcess.Replaced || stamp.IsOfMove;
             IWireMessage[] messages = needsEpoch && _stored is not null ? [new EpochNotice(_self, _stored)] : [];
-            if (sender is null)
-            {
-                SendToAll(id, messages, answer);
-            }
-            else if (stamp.Has(StampFlags.Asks) && _pack(id, messages, answer) is { } packed)
+            if (stamp.Has(StampFlags.Asks) && _pack(id, messages, answer) is { } packed)
             {
                 _transport.Send(sender, packed);
             }
@@ -138,9 +131,9 @@ internal sealed class PeerLocator
     }
 
     /// <summary>The envelopes have no epoch, so no receiver takes them as proof of a working link.</summary>
-    private void SendToAll(ReplicaId id, IWireMessage[] messages, EnvelopeStamp stamp)
+    private void Probe(ReplicaId id)
     {
-        if (_pack(id, messages, stamp) is { } envelope)
+        if (_pack(id, [], _guard!.Probe()) is { } envelope)
         {
             foreach (var address in Addresses.AllOf(id))
             {
@@ -173,6 +166,3 @@ internal sealed record PeersMissing(IActorRef Links) : INoSerializationVerificat
 
 /// <summary>Tells the links of a candidate for the address of a peer.</summary>
 internal sealed record AddressSuggested(ReplicaId Id, Address Address) : INoSerializationVerificationNeeded;
-
-/// <summary>Tells the links which reachable members of Akka.Cluster have an ID.</summary>
-internal sealed record MembersSeen(ReplicaId Id, Address[] Addresses) : INoSerializationVerificationNeeded;

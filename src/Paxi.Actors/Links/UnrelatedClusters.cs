@@ -5,7 +5,6 @@ using Akka.Actor;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Connections;
 using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Actors.Links;
@@ -26,8 +25,7 @@ namespace Paxi.Actors.Links;
 /// related if each of the two lists the other, or if it lists every voter that has joined this cluster. The second case
 /// is a cluster that has grown, and whose original replicas have bootstrapped again from their outdated file.
 /// </remarks>
-/// <param name="ids">Null on Akka's own transport.</param>
-internal sealed class UnrelatedClusters(ReplicaId self, AkkaTransport transport, ClusterIds? ids)
+internal sealed class UnrelatedClusters(ReplicaId self, AkkaTransport transport)
 {
     /// <summary>Returns the message in which the sender names its cluster, if there is one.</summary>
     public static EpochIdentity? FindIdentity(IReadOnlyList<IWireMessage> messages)
@@ -50,14 +48,8 @@ internal sealed class UnrelatedClusters(ReplicaId self, AkkaTransport transport,
     /// <param name="joined">The voters that have taken part in this cluster.</param>
     public bool IsUnrelated(Envelope envelope, IEnumerable<ReplicaId> joined)
     {
-        if (EnvelopeStamp.TryRead(envelope.Stamp) is { Addresses: { Count: > 0 } theirs })
-        {
-            return !IsIn(theirs, self) || !(IsIn(theirs, envelope.From) || joined.All(voter => IsIn(theirs, voter)));
-        }
-
-        // Releases up to 0.3.0 send no address book, but a connection may show who is at the listed address.
-        return transport.Find(envelope.From) is not { } listed
-            || (envelope.Cluster != 0 && ids?.ReportedBy(listed) != envelope.Cluster);
+        var theirs = EnvelopeStamp.TryRead(envelope.Stamp)?.Addresses ?? [];
+        return !IsIn(theirs, self) || !(IsIn(theirs, envelope.From) || joined.All(voter => IsIn(theirs, voter)));
     }
 
     private static ulong HashOf(ReplicaId id, Address address) => BinaryPrimitives.ReadUInt64LittleEndian(

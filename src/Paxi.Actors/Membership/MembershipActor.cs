@@ -168,7 +168,7 @@ public sealed class MembershipActor : ReceiveActor
     {
         var reachable = _members.Where(member => member.Id == id && member.Reachable)
             .Select(static member => member.Address.Address).ToArray();
-        _links.Tell(new MembersSeen(id, reachable));
+        Array.ForEach(reachable, address => _links.Tell(new AddressSuggested(id, address)));
         if (_links.IsNobody() && reachable is [.., var newest] && !reachable.Contains(_transport.Find(id)))
         {
             _transport.Move(id, newest);

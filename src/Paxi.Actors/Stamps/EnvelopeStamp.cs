@@ -29,7 +29,7 @@ internal enum StampFlags : byte
     /// </summary>
     CannotStore = 32,
 
-    /// <summary>The sender sets <see cref="Hears"/> and sends keepalives. Releases up to 0.4.0 do neither.</summary>
+    /// <summary>Always set, because da70e9b6 reads <see cref="Hears"/> only together with this flag.</summary>
     ReportsContact = 64,
 
     /// <summary>The sender has accepted an envelope of the receiver recently (PeerContacts.cs).</summary>
@@ -64,22 +64,17 @@ internal sealed record EnvelopeStamp(
 
     /// <summary>
     /// A hash of the ID and address of each replica that the sender knows. It is empty unless the envelope is a
-    /// probe or has the sender's cluster identity. Release 0.3.0 neither sends nor reads it.
+    /// probe or has the sender's cluster identity.
     /// </summary>
     public IReadOnlyList<ulong> Addresses { get; init; } = [];
 
-    /// <summary>The sender's <see cref="WireRegistry.AnnouncedTags"/>. Release 0.3.0 ignores them.</summary>
+    /// <summary>The sender's <see cref="WireRegistry.AnnouncedTags"/>.</summary>
     public IReadOnlyList<TagName> Tags { get; init; } = [];
 
-    /// <summary>
-    /// The sender's agreed settings, if the receiver's fingerprint differs. Releases up to 0.4.0 ignore them.
-    /// </summary>
+    /// <summary>The sender's agreed settings, if the receiver's fingerprint differs.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Settings { get; init; } = [];
 
-    /// <summary>
-    /// Whether the sender owns no key, for health checks. Releases up to 0.8.0 neither send nor read it, so they count
-    /// as owners.
-    /// </summary>
+    /// <summary>Whether the sender owns no key, for health checks.</summary>
     public bool OwnsNoKeys { get; init; }
 
     /// <summary>

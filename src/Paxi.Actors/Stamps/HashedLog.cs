@@ -30,10 +30,7 @@ internal sealed class HashedLog(string name)
         set => _voters = value;
     }
 
-    /// <summary>
-    /// The hash of the snapshot that each peer is being sent. It travels in the next stamp, because releases 0.1.0 and
-    /// 0.2.0 refuse a snapshot with further fields.
-    /// </summary>
+    /// <summary>The hash of the snapshot that each peer is being sent. It travels in the next stamp.</summary>
     public ConcurrentDictionary<ReplicaId, LogHash> SnapshotsToSend { get; } = new();
 
     /// <summary>The hash of the snapshot that each peer has sent last.</summary>

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Stamps;
 /// records go to the disk with the commits of the roles, so they cost no sync. They are in the kernel's table:
 /// <code>
 /// "lineage"   lineage, address text,        written at each start; its count of commits is that of "commits"
-///             [lease settings]              releases up to 0.4.0 neither write nor read these
+///             [lease settings]              a stored record may end before these
 /// "commits"   varint                        written with each commit
 /// "peers"     { replica u32, position }*
 /// "stopped"   text                          why the replica must not run on this journal

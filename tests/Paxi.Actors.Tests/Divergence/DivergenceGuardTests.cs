@@ -38,15 +38,6 @@ public sealed class DivergenceGuardTests
     }
 
     [Fact]
-    public void A_peer_of_an_earlier_release_is_accepted_and_gets_few_stamps()
-    {
-        var (one, old) = (Start(1), new ReplicaId(1, 2));
-        Assert.All(Enumerable.Range(0, 64), _ => Assert.True(one.Guard.Accepts(old, TimeSpan.Zero)));
-        Assert.NotNull(one.Guard.StampFor(old, TimeSpan.Zero));
-        Assert.Null(one.Guard.StampFor(old, TimeSpan.Zero));
-    }
-
-    [Fact]
     public void A_delayed_stamp_of_an_earlier_run_raises_no_alarm()
     {
         var (one, two) = (Start(1), Start(2));
@@ -220,14 +211,15 @@ public sealed class DivergenceGuardTests
     }
 
     [Fact]
-    public void A_move_does_not_wait_for_a_running_voter_of_a_release_without_stamps()
+    public void An_envelope_without_a_stamp_is_no_answer_to_a_move()
     {
         var (one, copy) = (Start(1), Start(2, Copy(Start(2)), moves: true));
         Exchange(copy, one);
         Assert.Empty(copy.Events);
 
         copy.Guard.Accepts(new ReplicaId(1, 3), TimeSpan.Zero);
-        Assert.Single(copy.Events.OfType<GuardEvent.MoveAnnounced>());
+        Exchange(copy, one);
+        Assert.Empty(copy.Events);
     }
 
     [Fact]

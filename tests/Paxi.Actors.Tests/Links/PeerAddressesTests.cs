@@ -24,7 +24,6 @@ public sealed class PeerAddressesTests
     private JournalPosition? _known;
     private TimeSpan _now;
     private ulong _nonce;
-    private bool _namesSender = true;
 
     public PeerAddressesTests()
     {
@@ -51,25 +50,6 @@ public sealed class PeerAddressesTests
         }
 
         Assert.True(_machines.Count > 20);
-    }
-
-    [Theory]
-    [MemberData(nameof(Seeds))]
-    public void A_release_that_does_not_name_itself_is_found_among_the_candidates(int seed)
-    {
-        var random = new Random(seed);
-        _namesSender = false;
-        for (var step = 0; step < 50; step++)
-        {
-            Change(random);
-            _addresses.SetMembers(s_peer, [_voter.Address]);
-            Pass(seconds: (PeerAddresses.MaxCandidates + 2) * (TimeoutSeconds + 1), voterRuns: true);
-            for (var second = 0; second < 3 * TimeoutSeconds; second++)
-            {
-                Assert.Equal(_voter.Address, _address);
-                Pass(seconds: 1, voterRuns: true);
-            }
-        }
     }
 
     [Fact]
@@ -182,25 +162,6 @@ public sealed class PeerAddressesTests
     }
 
     [Fact]
-    public void A_release_without_stamps_is_followed_in_akka_cluster()
-    {
-        var elsewhere = _voter.Address.WithPort(9);
-        _addresses.SetMembers(s_peer, [elsewhere, _voter.Address]);
-        HearTwice();
-        Assert.Equal(_voter.Address, _address);
-
-        _addresses.SetMembers(s_peer, [elsewhere]);
-        HearTwice();
-        Assert.Equal(elsewhere, _address);
-
-        void HearTwice()
-        {
-            _addresses.Check(s_peer, sender: null, stamp: null, epoch: 1, _now);
-            _addresses.Check(s_peer, sender: null, stamp: null, epoch: 1, _now += TimeSpan.FromSeconds(10));
-        }
-    }
-
-    [Fact]
     public void A_silent_replica_gets_no_traffic_while_another_one_runs_at_its_address()
     {
         var removed = new ReplicaId(1, 4);
@@ -215,7 +176,7 @@ public sealed class PeerAddressesTests
     private void Change(Random random)
     {
         var any = _machines[random.Next(_machines.Count)];
-        switch (random.Next(8))
+        switch (random.Next(7))
         {
             case 0:
                 Replace();
@@ -240,9 +201,6 @@ public sealed class PeerAddressesTests
                 break;
             case 5:
                 _addresses.Suggest(s_peer, any.Address);
-                break;
-            case 6:
-                _addresses.SetMembers(s_peer, [any.Address]);
                 break;
             default:
                 any.IsLoading = !any.IsLoading;
@@ -271,8 +229,7 @@ public sealed class PeerAddressesTests
             {
                 machine.Lineage = machine.Lineage with { Commits = machine.Lineage.Commits + 1 };
                 var origin = Hear(machine);
-                Assert.True(
-                    !_namesSender || (origin == SenderProcess.Peer) == (machine == _voter), $"{machine.Address}");
+                Assert.True((origin == SenderProcess.Peer) == (machine == _voter), $"{machine.Address}");
             }
         }
     }
@@ -280,10 +237,8 @@ public sealed class PeerAddressesTests
     /// <summary>Records the position of the listed journal, as the guard does.</summary>
     private SenderProcess Hear(Machine machine)
     {
-        var flags = StampFlags.ReportsContact | (machine.Address == _address ? StampFlags.Hears : StampFlags.None);
-        var stamp = new EnvelopeStamp(machine.Epoch > 0 ? Cluster : 0, flags, machine.Lineage, null, []);
-        var origin = _addresses.Check(
-            s_peer, _namesSender ? machine.Address : null, stamp, machine.IsLoading ? 0 : machine.Epoch, _now);
+        var stamp = new EnvelopeStamp(machine.Epoch > 0 ? Cluster : 0, StampFlags.None, machine.Lineage, null, []);
+        var origin = _addresses.Check(s_peer, machine.Address, stamp, machine.IsLoading ? 0 : machine.Epoch, _now);
         if (origin == SenderProcess.Peer && !stamp.IsOfOldCopy(_known)
             && stamp.Lineage.Journal == _epoch.Identity!.JournalOf(s_peer))
         {

@@ -18,7 +18,7 @@ public sealed class UnrelatedClustersTests() : Akka.TestKit.Xunit2.TestKit(Refer
     private static readonly EnvelopeStamp s_stamp = new(9, StampFlags.None, new(1, 1, [new(1, 0)], 0), null, []);
 
     [Fact]
-    public void The_addresses_follow_the_fields_that_earlier_releases_read() => Gen.ULong.Array.ForAll(100, addresses =>
+    public void The_addresses_are_an_optional_tail() => Gen.ULong.Array.ForAll(100, addresses =>
     {
         var bytes = (s_stamp with { Addresses = addresses }).ToBytes();
         Assert.True(bytes.Span.StartsWith(s_stamp.ToBytes().Span));
@@ -27,7 +27,7 @@ public sealed class UnrelatedClustersTests() : Akka.TestKit.Xunit2.TestKit(Refer
     });
 
     [Fact]
-    public void Ownership_follows_the_fields_that_earlier_releases_read() => Gen.ULong.Array.ForAll(100, addresses =>
+    public void Ownership_is_an_optional_tail() => Gen.ULong.Array.ForAll(100, addresses =>
     {
         var bytes = (s_stamp with { Addresses = addresses, OwnsNoKeys = true }).ToBytes();
         var (whole, earlier) = (EnvelopeStamp.TryRead(bytes)!, EnvelopeStamp.TryRead(bytes[..^1])!);
@@ -54,13 +54,9 @@ public sealed class UnrelatedClustersTests() : Akka.TestKit.Xunit2.TestKit(Refer
     public void A_second_bootstrap_is_related(string theirs, string joined) =>
         Assert.False(Of(Ours).IsUnrelated(EnvelopeOf(theirs), Ids(joined)));
 
-    [Theory]
-    [InlineData("1.3", 0, false)]
-    [InlineData("1.3", 9, true)]
-    [InlineData("1.4", 0, true)]
-    public void A_sender_without_an_address_book_must_be_listed_here(string from, ulong marked, bool isUnrelated) =>
-        Assert.Equal(
-            isUnrelated, Of(Ours).IsUnrelated(new Envelope(Ids(from)[0], 0, []) { Cluster = marked }, Ids(Ours)));
+    [Fact]
+    public void A_sender_without_an_address_book_is_unrelated() =>
+        Assert.True(Of(Ours).IsUnrelated(new Envelope(new ReplicaId(1, 3), 0, []), Ids(Ours)));
 
     private static ReplicaId[] Ids(string book) => [.. book.Split(' ').Select(entry => ReplicaId.Parse(entry[..3]))];
 
@@ -68,7 +64,7 @@ public sealed class UnrelatedClustersTests() : Akka.TestKit.Xunit2.TestKit(Refer
     {
         var addresses = book.Split(' ').Select(entry =>
             KeyValuePair.Create(Ids(entry)[0], new Address("akka.tcp", "paxi", entry[4..], 4211)));
-        return new UnrelatedClusters(Ids(book)[0], new AkkaTransport(Sys, addresses), ids: null);
+        return new UnrelatedClusters(Ids(book)[0], new AkkaTransport(Sys, addresses));
     }
 
     private Envelope EnvelopeOf(string book)

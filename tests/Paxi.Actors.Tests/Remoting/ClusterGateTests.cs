@@ -75,7 +75,7 @@ public sealed class ClusterGateTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task A_member_that_turns_out_to_be_foreign_is_no_longer_suggested()
+    public async Task A_member_that_turns_out_to_be_foreign_leaves_the_view()
     {
         var (listed, other) = (new Address("akka.tcp", "test", "127.0.0.1", 1), AddressOf(_other));
         var book = new AkkaTransport(Sys, [new(new ReplicaId(1, 1), AddressOf(Sys)), new(s_peer, listed)]);
@@ -84,13 +84,14 @@ public sealed class ClusterGateTests : Akka.TestKit.Xunit2.TestKit
         ClusterIds.Of(Sys).SetOwn(7);
         Cluster.Get(Sys).Join(AddressOf(Sys));
         Cluster.Get(_other).JoinSeedNodes([AddressOf(Sys)]);
-        await links.FishForMessageAsync(
-            message => message is MembersSeen seen && seen.Addresses.Contains(other), s_timeout);
+        await links.FishForMessageAsync(message => message.Equals(new AddressSuggested(s_peer, other)), s_timeout);
+        var views = CreateTestProbe();
+        Sys.EventStream.Subscribe(views, typeof(MembershipView));
 
         ClusterIds.Of(_other).SetOwn(9);
 
-        await links.FishForMessageAsync(
-            message => message is MembersSeen { Addresses: [] } seen && seen.Id == s_peer, s_timeout);
+        await views.FishForMessageAsync<MembershipView>(
+            view => view.Members.All(static member => member.Id != s_peer), s_timeout);
         Assert.Equal(listed, book.Find(s_peer));
         var view = await membership.Ask<MembershipView>(MembershipQuery.Instance, s_timeout);
         Assert.DoesNotContain(view.Members, static member => member.Id == s_peer);
