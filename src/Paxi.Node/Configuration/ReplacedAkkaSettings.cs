@@ -1,7 +1,6 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Compatibility;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Text;
 
@@ -23,15 +22,12 @@ internal static class ReplacedAkkaSettings
             return [];
         }
 
-        // These keys have their effect, although in another spelling.
-        var renamed = MovedTypes.Overrides(settings.Akka);
-        var translated = (renamed.IsEmpty ? [] : Leaves("", renamed.Root)).Select(static leaf => leaf.Key)
-            .Append($"{Tcp}.hostname").ToHashSet();
         var reported = Leaves("", FixedAkkaSettings.Config.Root).Select(static leaf => leaf.Key).ToHashSet();
         var applied = Leaves("akka", effective.GetValue("akka")).ToHashSet();
         return Leaves("", settings.Akka.Root)
             .Where(leaf => leaf.Text.Length > 0 && !applied.Contains(leaf))
-            .Where(leaf => !translated.Contains(leaf.Key) && !reported.Contains(leaf.Key))
+            // The host name has its effect, although in another spelling.
+            .Where(leaf => leaf.Key != $"{Tcp}.hostname" && !reported.Contains(leaf.Key))
             .Select(leaf => $"{leaf.Key} is ignored, because {ReasonFor(leaf.Key)} ({settings.AkkaSource})");
     }
 

@@ -9,7 +9,6 @@ using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Remoting;
-using Paxi.Remoting.Compatibility;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Transport.AkkaWorkarounds;
 
@@ -168,7 +167,6 @@ public static class SystemConfiguration
             parts.Add(Reference.Under("paxi", settings.Section));
         }
 
-        parts.Add(MovedTypes.Overrides(settings.Akka));
         parts.AddRange(settings.Akka, TransportCheck.IsOnAkkas(settings) ? AkkasTransport : Config.Empty);
         return parts.Aggregate(static (front, next) => next.IsEmpty ? front : front.WithFallback(next));
     }

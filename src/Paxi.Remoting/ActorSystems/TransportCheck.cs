@@ -17,7 +17,7 @@ internal static class TransportCheck
 {
     public const string Section = "akka.remote.dot-netty.tcp";
 
-    public const string Ours = $"{Section}.transport-class = \"Paxi.Actors.Remoting.SocketTransport, Paxi.Actors\"";
+    public const string Ours = $"{Section}.transport-class = \"Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting\"";
 
     /// <summary>
     /// Whether these settings select Akka's DotNetty transport, either explicitly or by configuring only Akka's TLS.

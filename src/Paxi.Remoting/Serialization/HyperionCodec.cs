@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.RegularExpressions;
 using Hyperion;
 using Hyperion.SerializerFactories;
 using Hyperion.ValueSerializers;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Compatibility;
 
 namespace Paxi.Remoting.Serialization;
 
@@ -40,7 +40,7 @@ internal sealed class HyperionCodec
         var lists = types.Lists.ToDictionary(NameOf, StringComparer.Ordinal);
         filter.Allow(types.Objects.Select(type => type.AssemblyQualifiedName!).Concat(lists.Keys));
         _localNames = lists.ToDictionary(static list => list.Value, static list => list.Key);
-        _wireNames = lists.ToDictionary(static list => list.Value, static list => MovedTypes.ReleasedName(list.Key));
+        _wireNames = lists.ToDictionary(static list => list.Value, static list => WireName(list.Key));
         foreach (var (type, name) in _wireNames)
         {
             lists[name] = type;
@@ -48,6 +48,10 @@ internal sealed class HyperionCodec
 
         _scanner = new ControlMessageScanner(types.Objects, lists);
     }
+
+    /// <summary>On the wire, the types of Paxi's lower assemblies have the assembly name <c>Paxi.Actors</c>.</summary>
+    private static string WireName(string name) =>
+        Regex.Replace(name, @", Paxi\.(?:Core|KeyValue|Remoting|Client)(?=$|[\],])", ", Paxi.Actors");
 
     /// <exception cref="WireFormatException">The message is not on the list, or too big.</exception>
     public byte[] Write(object message)

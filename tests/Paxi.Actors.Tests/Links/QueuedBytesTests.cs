@@ -136,7 +136,7 @@ public sealed class QueuedBytesTests() : Akka.TestKit.Xunit2.TestKit(Settings("p
           actor.provider = remote
           remote.retry-gate-closed-for = 50ms
           remote.dot-netty.tcp {
-            transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors"
+            transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting"
             hostname = 127.0.0.1, {{port}}, maximum-frame-size = {{SystemConfiguration.MaxFrameBytes}}b
           }
         }

@@ -18,11 +18,11 @@ public sealed class BacklogTests() : Akka.TestKit.Xunit2.TestKit(s_settings)
           stdout-loglevel = OFF
           actor.provider = remote
           scheduler.implementation = "Paxi.Actors.Scheduling.DeadlineScheduler, Paxi.Remoting"
-          remote.dot-netty.tcp { transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors", hostname = 127.0.0.1, port = 0, maximum-frame-size = 4m }
+          remote.dot-netty.tcp { transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting", hostname = 127.0.0.1, port = 0, maximum-frame-size = 4m }
         }
         roles {
-          type = "Paxi.Actors.Scheduling.RoleDispatcherConfigurator, Paxi.Actors"
-          mailbox-type = "Paxi.Actors.Scheduling.RoleMailbox, Paxi.Actors"
+          type = "Paxi.Actors.Scheduling.RoleDispatcherConfigurator, Paxi.Remoting"
+          mailbox-type = "Paxi.Actors.Scheduling.RoleMailbox, Paxi.Remoting"
           throughput = 100
         }
         """);

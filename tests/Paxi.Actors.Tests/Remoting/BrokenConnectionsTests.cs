@@ -142,7 +142,7 @@ public sealed class BrokenConnectionsTests
         {
             var transport = usesDotNetty
                 ? "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote"
-                : "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors";
+                : "Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting";
             _system = ActorSystem.Create("paxi", ConfigurationFactory.ParseString($$"""
                 akka {
                   loglevel = OFF

@@ -125,7 +125,7 @@ public sealed class ClusterGateTests : Akka.TestKit.Xunit2.TestKit
           coordinated-shutdown.run-by-actor-system-terminate = off
           cluster.roles = ["{{string.Join("\", \"", NodeRoles.Of(id))}}"]
           remote.dot-netty.tcp {
-            transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors"
+            transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting"
             hostname = 127.0.0.1
             port = 0
           }

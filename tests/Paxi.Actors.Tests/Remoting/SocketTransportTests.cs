@@ -13,7 +13,7 @@ namespace Paxi.Actors.Tests.Remoting;
 
 /// <summary>The transport under Akka.Remote: between two systems of this process, and against peers that behave badly.</summary>
 [Trait("Category", "medium")]
-public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Settings("Paxi.Actors.Remoting.SocketTransport, Paxi.Actors"))
+public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Settings("Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting"))
 {
     private const string Stock = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";
     private const int MaxFrame = 1 << 20;
@@ -35,7 +35,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
     [InlineData(true)]
     public void Messages_go_both_ways_in_their_order(bool isOtherStock)
     {
-        using var other = Other(Settings(isOtherStock ? Stock : typeof(SocketTransport).FullName + ", Paxi.Actors"));
+        using var other = Other(Settings(isOtherStock ? Stock : typeof(SocketTransport).FullName + ", Paxi.Remoting"));
         other.System.ActorOf(Props.Create(static () => new Mirror()), "mirror");
         var mirror = Sys.ActorSelection(new RootActorPath(other.Address) / "user" / "mirror");
         for (var number = 0; number < 2000; number++)
@@ -56,7 +56,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
     [Fact]
     public void A_peer_that_comes_back_at_its_address_is_reached_again()
     {
-        var first = Other(Settings(typeof(SocketTransport).FullName + ", Paxi.Actors"));
+        var first = Other(Settings(typeof(SocketTransport).FullName + ", Paxi.Remoting"));
         var port = first.Address.Port!.Value;
         using (first)
         {
@@ -65,7 +65,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         }
 
         // The port is free at once: the transport has closed what it opened.
-        using var second = Other(Settings(typeof(SocketTransport).FullName + ", Paxi.Actors", port));
+        using var second = Other(Settings(typeof(SocketTransport).FullName + ", Paxi.Remoting", port));
         second.System.ActorOf(Props.Create(static () => new Mirror()), "mirror");
         Reach(second.Address);
 

@@ -211,7 +211,7 @@ public sealed class DeadlineSchedulerTests : IDisposable
     public async Task A_system_runs_on_it()
     {
         var system = ActorSystem.Create("timers", ConfigurationFactory.ParseString("""
-            akka { loglevel = OFF, stdout-loglevel = OFF, scheduler.implementation = "Paxi.Actors.Scheduling.DeadlineScheduler, Paxi.Actors" }
+            akka { loglevel = OFF, stdout-loglevel = OFF, scheduler.implementation = "Paxi.Actors.Scheduling.DeadlineScheduler, Paxi.Remoting" }
             """));
         var answer = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var actor = system.ActorOf(Props.Create(() => new Waiter(answer)));

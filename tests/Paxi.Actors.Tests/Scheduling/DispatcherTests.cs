@@ -30,11 +30,11 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
           throughput = 5
         }
         {{Client}} {
-          type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Actors"
+          type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting"
           throughput = 5
         }
         {{ClientWithExecutor}} {
-          type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Actors"
+          type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting"
           executor = fork-join-executor
         }
         """);
