@@ -25,7 +25,7 @@ namespace Paxi.Caching;
 /// so that sliding the expiration writes only a few bytes. With a per-object protocol, an entry is the single key
 /// <c>NAME/entry</c>.
 /// </remarks>
-public sealed class PaxiCache : IDistributedCache
+internal sealed class PaxiCache : IDistributedCache
 {
     /// <summary>
     /// A condition that is always true. A protocol without revisions accepts single-key writes, but not the scan that

@@ -5,7 +5,7 @@ using Paxi.Actors.Hosting;
 namespace Paxi.Coordination;
 
 /// <summary>The connection to Paxi for leases whose HOCON has no <c>client</c> section.</summary>
-public sealed class PaxiLeaseSetup : Setup
+internal sealed class PaxiLeaseSetup : Setup
 {
     /// <summary>Connects a separate client, which is disposed of after the actor system terminates.</summary>
     public PaxiLeaseSetup(PaxiConnectionOptions connection)

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 using System.Globalization;
-using System.Reflection;
+using Paxi.Bench.Cli;
+using Paxi.Node;
+using Paxi.Node.Cli;
 using Xunit;
 
 namespace Paxi.Compatibility.Tests;
@@ -15,16 +17,10 @@ public sealed class CommandLineTests
     private const string Needs = " is needed";
 
     [Fact]
-    public void Verbs_and_options_of_paxi_remain()
-    {
-        var context = Find("paxi", "Paxi.Node.Cli.CliContext", "OfProcess").Invoke(null, null);
-        Check("paxi", (RootCommand)Find("paxi", "Paxi.Node.PaxiCommandLine", "Create").Invoke(null, [context])!);
-    }
+    public void Verbs_and_options_of_paxi_remain() => Check("paxi", PaxiCommandLine.Create(CliContext.OfProcess()));
 
     [Fact]
-    public void Verbs_and_options_of_paxi_bench_remain() =>
-        Check("paxi-bench",
-            (RootCommand)Find("paxi-bench", "Paxi.Bench.Cli.BenchCommandLine", "Create").Invoke(null, null)!);
+    public void Verbs_and_options_of_paxi_bench_remain() => Check("paxi-bench", BenchCommandLine.Create());
 
     [Fact]
     public void An_option_that_is_gone_or_needed_now_is_told()
@@ -52,15 +48,6 @@ public sealed class CommandLineTests
         Assert.Equal(["p put --id is needed", "p put --times: default 1 is gone", "p put -t: 1 value is gone"],
             Compare(Describe("p", before), Describe("p", after)).Order(StringComparer.Ordinal));
     }
-
-    /// <summary>
-    /// The programs keep their command lines to themselves; what they are made of is public in System.CommandLine.
-    /// </summary>
-    private static MethodInfo Find(string assembly, string type, string method) =>
-        Assembly.Load(assembly).GetType(type, throwOnError: true)!
-            .GetMethod(method, BindingFlags.Public | BindingFlags.Static)
-        ?? throw new InvalidOperationException(
-            $"{type} has no {method}; this test must be told where the command line of {assembly} is made");
 
     private static void Check(string program, RootCommand root)
     {

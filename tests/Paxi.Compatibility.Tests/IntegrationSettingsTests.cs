@@ -11,6 +11,7 @@ using Paxi.Configuration;
 using Paxi.Coordination;
 using Paxi.DistributedLock;
 using Paxi.Persistence;
+using Paxi.Shared;
 using Xunit;
 
 namespace Paxi.Compatibility.Tests;
@@ -55,9 +56,7 @@ public sealed class IntegrationSettingsTests
     /// <summary>Through the internal reader: a lease would need a cluster with TLS and users for these keys.</summary>
     private static string OptionSetBy(string key, string text, string value)
     {
-        var read = typeof(PaxiLease).Assembly.GetType("Paxi.Shared.ClientSection", throwOnError: true)!
-            .GetMethod("Read", BindingFlags.Public | BindingFlags.Static)!;
-        var options = read.Invoke(null, [ConfigurationFactory.ParseString($"{key} = {text}"), "PaxiLease"])!;
+        var options = ClientSection.Read(ConfigurationFactory.ParseString($"{key} = {text}"), "PaxiLease");
         return Values(nameof(PaxiConnectionOptions), options)
             .Single(line => line.EndsWith($" = {value}", StringComparison.Ordinal)).Split(" = ")[0];
     }

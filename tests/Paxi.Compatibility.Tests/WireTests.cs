@@ -69,12 +69,11 @@ public sealed class WireTests
     private static IEnumerable<string> Tags(IProtocol protocol)
     {
         var registry = WireRegistry.Of(protocol);
-        var stamp = typeof(WireRegistry).GetProperty("StampTag", BindingFlags.NonPublic | BindingFlags.Instance)!;
         return
         [
             .. registry.Types.Where(static entry => entry.Tag != 0).OrderBy(static entry => entry.Tag)
                 .Select(entry => $"{protocol.Name} {entry.Tag} {entry.Type.Name}"),
-            $"{protocol.Name} {stamp.GetValue(registry)} the stamp",
+            $"{protocol.Name} {registry.StampTag} the stamp",
 
             // Hyperion numbers these types in the order of their registration.
             .. registry.ColdTypes.Select((type, place) => $"{protocol.Name} cold-{place} {type.Name}"),

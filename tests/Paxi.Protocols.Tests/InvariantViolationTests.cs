@@ -6,6 +6,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.Tests.Planted;
+using Paxi.Shared;
 using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
@@ -33,13 +34,11 @@ public sealed class InvariantViolationTests : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    [Theory]
-    [InlineData(typeof(InvariantViolationException))]
-    [InlineData(typeof(PaxosProtocol))]
-    public void The_replica_logs_one_error_and_stays_stopped(Type inAssembly)
+    [Fact]
+    public void The_replica_logs_one_error_and_stays_stopped()
     {
-        Throw("acceptor", Violation(inAssembly));
-        Throw("learner", Violation(inAssembly));
+        Throw("acceptor", Violation());
+        Throw("learner", Violation());
         Run(35);
 
         const string Expected = "Replica 1.3 has stopped because of an error in its role 'acceptor'. Invariant "
@@ -69,7 +68,7 @@ public sealed class InvariantViolationTests : IDisposable
     public void A_violation_overrides_the_restart_for_another_failure()
     {
         Throw("learner", new TimeoutException());
-        Throw("acceptor", Violation(typeof(PaxosProtocol)));
+        Throw("acceptor", Violation());
         Run(3);
 
         Assert.Equal(ReplicaState.Stopped, Status.State);
@@ -80,7 +79,7 @@ public sealed class InvariantViolationTests : IDisposable
     public void The_others_serve_and_an_operator_can_start_the_replica_again()
     {
         _cluster.World.IsExpected = static _ => true;
-        Throw("acceptor", Violation(typeof(PaxosProtocol)));
+        Throw("acceptor", Violation());
         Run(3);
         Assert.Equal(Outcome.Done, _cluster.AddClient().Execute(new Set("k", "v"u8.ToArray())).Outcome);
 
@@ -94,7 +93,7 @@ public sealed class InvariantViolationTests : IDisposable
     public void An_injected_fault_does_not_excuse_a_violation()
     {
         _cluster.OnCopy = s_replica;
-        Throw("acceptor", Violation(typeof(PaxosProtocol)));
+        Throw("acceptor", Violation());
         Run(1);
 
         Assert.Contains(Rule, Assert.Single(_cluster.World.Failures).Message, StringComparison.Ordinal);
@@ -112,13 +111,7 @@ public sealed class InvariantViolationTests : IDisposable
         Assert.Contains(Rule, violation!.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Each assembly has its own copy of the type, so the tests cannot name it.</summary>
-    private static Exception Violation(Type inAssembly)
-    {
-        FormattableString found = $"it would fall from {2} to {1}";
-        var type = inAssembly.Assembly.GetType("Paxi.Shared.InvariantException", throwOnError: true)!;
-        return (Exception)Activator.CreateInstance(type, Rule, found)!;
-    }
+    private static InvariantException Violation() => new(Rule, $"it would fall from {2} to {1}");
 
     private static PlantedProtocol Planting(bool failsAtStart)
     {
@@ -147,7 +140,7 @@ public sealed class InvariantViolationTests : IDisposable
             base.PreStart();
             if (failsAtStart)
             {
-                throw Violation(typeof(PaxosProtocol));
+                throw Violation();
             }
         }
 

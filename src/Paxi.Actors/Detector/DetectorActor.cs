@@ -20,7 +20,7 @@ namespace Paxi.Actors.Detector;
 /// any       -> Watching      StandDown
 /// </code>
 /// </summary>
-public sealed class DetectorActor : UntypedActor, IWithTimers
+internal sealed class DetectorActor : UntypedActor, IWithTimers
 {
     private const int MaxBackOff = 8;
 

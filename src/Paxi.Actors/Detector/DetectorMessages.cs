@@ -32,18 +32,18 @@ namespace Paxi.Actors.Detector;
 
 /// <summary>The owner of the ballot leads and is alive.</summary>
 /// <param name="Number">The sequence number of the heartbeat within its ballot, from 1.</param>
-public sealed record Heartbeat(ReplicaId From, Ballot Ballot, long Number) : IWireMessage;
+internal sealed record Heartbeat(ReplicaId From, Ballot Ballot, long Number) : IWireMessage;
 
 /// <summary>Acknowledges a heartbeat: the sender's acceptor has not promised a higher ballot.</summary>
-public sealed record HeartbeatAck(ReplicaId From, Ballot Ballot, long Number) : IWireMessage;
+internal sealed record HeartbeatAck(ReplicaId From, Ballot Ballot, long Number) : IWireMessage;
 
 /// <summary>A pre-vote request. It asks whether the receiver has lost contact with the leader too.</summary>
 /// <param name="Round">The request number, which the answer repeats.</param>
-public sealed record Poll(ReplicaId From, long Round) : IWireMessage;
+internal sealed record Poll(ReplicaId From, long Round) : IWireMessage;
 
 /// <summary>A pre-vote response. The sender agrees if it has lost contact with the leader too.</summary>
 /// <param name="Round">The number of the <see cref="Poll"/>.</param>
-public sealed record PollAnswer(ReplicaId From, long Round, bool Agrees) : IWireMessage;
+internal sealed record PollAnswer(ReplicaId From, long Round, bool Agrees) : IWireMessage;
 
 // Between the detector and the other roles of its replica.
 
@@ -52,30 +52,30 @@ public sealed record PollAnswer(ReplicaId From, long Round, bool Agrees) : IWire
 /// Whether no leader is expected, as in a new cluster. The first poll then starts early. If there is a leader after
 /// all, the peers refuse that poll.
 /// </param>
-public sealed record Watch(bool IsNew) : INoSerializationVerificationNeeded
+internal sealed record Watch(bool IsNew) : INoSerializationVerificationNeeded
 {
     /// <summary>Whether this replica led before the membership change. It then polls before the others do.</summary>
     public bool WasLeading { get; init; }
 }
 
 /// <summary>Listener → detector: sends a heartbeat. The leader requests one in every heartbeat interval.</summary>
-public sealed record Beat(Ballot Ballot) : INoSerializationVerificationNeeded;
+internal sealed record Beat(Ballot Ballot) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Listener → detector: this replica is a candidate. The detector is idle until <see cref="Beat"/> or
 /// <see cref="StandDown"/>.
 /// </summary>
-public sealed record Campaign : INoSerializationVerificationNeeded
+internal sealed record Campaign : INoSerializationVerificationNeeded
 {
     public static readonly Campaign Instance = new();
 }
 
 /// <summary>Listener → detector: this replica has stepped down, and is a follower.</summary>
 /// <param name="Lost">Whether it lost an election. Consecutive losses cause an exponential back-off.</param>
-public sealed record StandDown(bool Lost) : INoSerializationVerificationNeeded;
+internal sealed record StandDown(bool Lost) : INoSerializationVerificationNeeded;
 
 /// <summary>Listener → detector: restarts the election timeout after a promise to another candidate.</summary>
-public sealed record GiveWay : INoSerializationVerificationNeeded
+internal sealed record GiveWay : INoSerializationVerificationNeeded
 {
     public static readonly GiveWay Instance = new();
 }
@@ -84,22 +84,22 @@ public sealed record GiveWay : INoSerializationVerificationNeeded
 /// Listener → detector: whether this replica may become a candidate, which it initially may. An ineligible replica
 /// still acknowledges heartbeats and answers polls. When it becomes eligible, it polls soon if it hears no leader.
 /// </summary>
-public sealed record Eligible(bool IsEligible) : INoSerializationVerificationNeeded;
+internal sealed record Eligible(bool IsEligible) : INoSerializationVerificationNeeded;
 
 /// <summary>Detector → responder: a heartbeat has arrived, from a peer or from this replica.</summary>
-public sealed record HeartbeatHeard(ReplicaId From, Ballot Ballot, long Number) : INoSerializationVerificationNeeded;
+internal sealed record HeartbeatHeard(ReplicaId From, Ballot Ballot, long Number) : INoSerializationVerificationNeeded;
 
 /// <summary>Responder → detector: acknowledges a heartbeat. To refuse one, the responder does not answer.</summary>
-public sealed record Acknowledge(ReplicaId From, Ballot Ballot, long Number) : INoSerializationVerificationNeeded;
+internal sealed record Acknowledge(ReplicaId From, Ballot Ballot, long Number) : INoSerializationVerificationNeeded;
 
 /// <summary>Detector → listener: a peer leads. It is sent once for each ballot, and again after a suspicion.</summary>
-public sealed record LeaderHeard(Ballot Ballot) : INoSerializationVerificationNeeded;
+internal sealed record LeaderHeard(Ballot Ballot) : INoSerializationVerificationNeeded;
 
 /// <summary>Detector → listener: the leader has missed three heartbeats. No election is due yet.</summary>
-public sealed record LeaderSuspected(Ballot Ballot) : INoSerializationVerificationNeeded;
+internal sealed record LeaderSuspected(Ballot Ballot) : INoSerializationVerificationNeeded;
 
 /// <summary>Detector → listener: a phase-1 quorum has granted the pre-vote, so an election should start.</summary>
-public sealed record ElectionDue : INoSerializationVerificationNeeded
+internal sealed record ElectionDue : INoSerializationVerificationNeeded
 {
     public static readonly ElectionDue Instance = new();
 
@@ -111,22 +111,22 @@ public sealed record ElectionDue : INoSerializationVerificationNeeded
 /// Detector → listener: no phase-2 quorum has acknowledged a heartbeat of this ballot within
 /// <see cref="DetectorOptions.ContactTimeout"/>.
 /// </summary>
-public sealed record ContactLost(Ballot Ballot) : INoSerializationVerificationNeeded;
+internal sealed record ContactLost(Ballot Ballot) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Detector → listener: the set of members that acknowledge heartbeats, or the round trip, has changed.
 /// </summary>
-public sealed record ContactChanged(Ballot Ballot, VoteSet Members) : INoSerializationVerificationNeeded
+internal sealed record ContactChanged(Ballot Ballot, VoteSet Members) : INoSerializationVerificationNeeded
 {
     /// <summary>The round trip to a phase-2 quorum, rounded like <see cref="ElectionDue.RoundTrip"/>.</summary>
     public TimeSpan RoundTrip { get; init; }
 }
 
 /// <summary>Detector → lease holder: the leader lease lasts until this time on the local monotonic clock.</summary>
-public sealed record LeaseExtended(Ballot Ballot, TimeSpan Until) : INoSerializationVerificationNeeded;
+internal sealed record LeaseExtended(Ballot Ballot, TimeSpan Until) : INoSerializationVerificationNeeded;
 
 /// <summary>The detector's wire messages, for a protocol that has this role.</summary>
-public static class DetectorWire
+internal static class DetectorWire
 {
     private const byte HeartbeatTag = 8;
     private const byte HeartbeatAckTag = 9;

@@ -1,7 +1,7 @@
 namespace Paxi.Actors.Detector;
 
 /// <summary>The timeouts of a failure detector, and the names of the roles that it works with.</summary>
-public sealed record DetectorOptions
+internal sealed record DetectorOptions
 {
     /// <summary>The role that runs elections. It is told who leads, and requests heartbeats as the leader.</summary>
     public required string Listener { get; init; }

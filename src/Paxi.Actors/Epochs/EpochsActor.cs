@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Compatibility;
@@ -23,8 +22,7 @@ namespace Paxi.Actors.Epochs;
 /// describes the protocol.
 /// </summary>
 /// <remarks>The actor only dispatches messages. Its state is in the <see cref="EpochComponents"/>.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EpochsActor : UntypedActor, IWithTimers
+internal sealed class EpochsActor : UntypedActor, IWithTimers
 {
     private readonly ReplicaContext _context;
     private readonly EpochOptions _options;

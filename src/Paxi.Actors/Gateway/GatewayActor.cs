@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
@@ -35,8 +34,7 @@ namespace Paxi.Actors.Replicas;
 /// The gateway serves until its epoch ends (<see cref="EpochEnds"/>). Before an orderly stop of the replica, it also
 /// redirects new requests (<see cref="RedirectClients"/>).
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GatewayActor : UntypedActor, IWithTimers
+internal sealed class GatewayActor : UntypedActor, IWithTimers
 {
     /// <summary>How many times a block may be forwarded between gateways.</summary>
     public const byte MaxHops = 3;

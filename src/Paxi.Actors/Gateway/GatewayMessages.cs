@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
@@ -24,8 +23,7 @@ namespace Paxi.Actors.Replicas;
 /// <param name="Hops">
 /// How many times it was forwarded. This is bounded, because two replicas may each believe that the other leads.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Forward(ReplicaId From, byte Hops, ulong Session, long Request, ReadMode Mode, Batch Block)
+internal sealed record Forward(ReplicaId From, byte Hops, ulong Session, long Request, ReadMode Mode, Batch Block)
     : IWireMessage
 {
     public int SizeHint => 64 + Block.Payload.Length;
@@ -43,8 +41,7 @@ public sealed record Forward(ReplicaId From, byte Hops, ulong Session, long Requ
 /// How many times they were forwarded. This is bounded, because two replicas may each believe that the other is the
 /// proposer.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ForwardBatch(ReplicaId From, byte Hops, Batch Batch) : IWireMessage
+internal sealed record ForwardBatch(ReplicaId From, byte Hops, Batch Batch) : IWireMessage
 {
     public int SizeHint => 64 + Batch.Payload.Length;
 
@@ -53,25 +50,21 @@ public sealed record ForwardBatch(ReplicaId From, byte Hops, Batch Batch) : IWir
 }
 
 /// <summary>Results on their way back to the gateway that the client asked.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ForwardReplies(ClientReplies Replies) : IWireMessage
+internal sealed record ForwardReplies(ClientReplies Replies) : IWireMessage
 {
     public int SizeHint => 64 + Replies.Results.Length;
 }
 
 /// <summary>A refusal on its way back to the gateway that the client asked.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ForwardRefusal(ClientRefusal Refusal) : IWireMessage;
+internal sealed record ForwardRefusal(ClientRefusal Refusal) : IWireMessage;
 
 /// <summary>
 /// Tells the gateway that the client contacted that the gateway with its request stopped at the end of an epoch.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ForwardInterrupted(ClientInterrupted Interrupted) : IWireMessage;
+internal sealed record ForwardInterrupted(ClientInterrupted Interrupted) : IWireMessage;
 
 /// <summary>The wire messages between gateways; every protocol has them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class GatewayWire
+internal static class GatewayWire
 {
     private const byte ForwardTag = 1;
     private const byte ForwardRepliesTag = 2;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
@@ -77,10 +76,8 @@ internal static class StoreQuota
 /// </summary>
 /// <param name="Version">Higher than that of every earlier change: the highest version wins on every replica.</param>
 /// <param name="Bytes">The quota; 0 returns each replica to its own default.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ChangeQuota(long Version, long Bytes) : INoSerializationVerificationNeeded;
+internal sealed record ChangeQuota(long Version, long Bytes) : INoSerializationVerificationNeeded;
 
 /// <summary>The answer to <see cref="ChangeQuota"/>.</summary>
 /// <param name="Error">Why nothing was changed; null if the replica stores the change and passes it on.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record QuotaChanged(string? Error) : INoSerializationVerificationNeeded;
+internal sealed record QuotaChanged(string? Error) : INoSerializationVerificationNeeded;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
@@ -9,8 +8,7 @@ namespace Paxi.Actors.Journal;
 /// Syncs directories, because syncing a file does not make its directory entry durable (see fsync(2)). It calls libc,
 /// since .NET cannot open a directory. On Windows it does nothing, because NTFS logs directory changes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DirectorySync
+internal static class DirectorySync
 {
     private const int InputOutputError = 5;
     private const int NoSpace = 28;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace Paxi.Actors.Journal;
 
@@ -7,8 +6,7 @@ namespace Paxi.Actors.Journal;
 /// Shares the free space of the journal's disk among the roles of one start. If that space is unknown, everything fits.
 /// Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DiskBudget
+internal sealed class DiskBudget
 {
     private readonly IMeasuredStore? _store;
     private ImmutableArray<Func<long>> _reservations = [];

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
@@ -17,8 +16,7 @@ namespace Paxi.Actors.Journal;
 /// which bounds the queue.
 /// </para>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class JournalActor : UntypedActor
+internal sealed class JournalActor : UntypedActor
 {
     /// <summary>The size of keys and values at which a commit takes no further request.</summary>
     public const long BytesPerCommit = 4 * 1024 * 1024;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 
 namespace Paxi.Actors.Journal;
@@ -10,8 +9,7 @@ namespace Paxi.Actors.Journal;
 /// The settings that the stored data depends on, as <c>key=value</c> pairs separated by spaces. The directory cannot be
 /// opened with other values. See <see cref="Replicas.AgreedSettings.Durable"/>.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string Settings = "")
+internal sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string Settings = "")
 {
     /// <summary>The version of the stored format. A journal of any other version is refused.</summary>
     public const int Format = 2;

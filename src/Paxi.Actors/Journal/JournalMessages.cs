@@ -15,7 +15,7 @@ public sealed record Persist(IReadOnlyList<JournalWrite> Writes, object Token) :
 public sealed record Persisted(object Token) : INoSerializationVerificationNeeded;
 
 /// <summary>The journal tells the replica that it cannot write any more.</summary>
-public sealed record JournalFailed(JournalException Fault) : INoSerializationVerificationNeeded;
+internal sealed record JournalFailed(JournalException Fault) : INoSerializationVerificationNeeded;
 
 /// <summary>The journal has stopped before a commit that would not fit. The store is intact and stays usable.</summary>
 internal sealed record JournalFull(string Reason) : INoSerializationVerificationNeeded;

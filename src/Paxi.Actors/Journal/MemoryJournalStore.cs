@@ -4,7 +4,7 @@ namespace Paxi.Actors.Journal;
 /// An in-memory journal for tests and <c>--journal memory</c>. Its data is lost with the process, and its commits
 /// complete synchronously.
 /// </summary>
-public sealed class MemoryJournalStore : IJournalStore
+internal sealed class MemoryJournalStore : IJournalStore
 {
     private readonly SortedDictionary<byte, SortedPairs> _tables = [];
     private bool _disposed;

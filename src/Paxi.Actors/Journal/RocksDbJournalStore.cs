@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using RocksDbSharp;
 
 namespace Paxi.Actors.Journal;
@@ -19,8 +18,7 @@ namespace Paxi.Actors.Journal;
 /// acknowledged.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RocksDbJournalStore : IJournalStore, IMeasuredStore
+internal sealed class RocksDbJournalStore : IJournalStore, IMeasuredStore
 {
     private readonly JournalDirectory _directory;
     private readonly SyncedMark _mark;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
@@ -13,7 +12,6 @@ namespace Paxi.Actors.Journal;
 /// the current directory. On Linux, that affects only the loading thread, unless a sandbox forbids it. Otherwise it
 /// affects the relative paths of all threads, so it is done only if the directory may have such a library.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RocksDbLibrary
 {
     /// <summary>CLONE_FS of unshare(2), which includes the current directory.</summary>

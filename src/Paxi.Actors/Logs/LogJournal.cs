@@ -15,7 +15,7 @@ namespace Paxi.Actors.Logs;
 /// <c>commit</c> is the commit index at the time of the vote: every slot up to it is decided, and any stored vote in
 /// those slots is for the decided batch. It is stored with each vote, so it never needs a write of its own.
 /// </summary>
-public static class LogJournal
+internal static class LogJournal
 {
     /// <summary>The table for small records. A protocol may add keys to it, and owns all tables from 4 on.</summary>
     public const byte StateTable = 1;

@@ -14,7 +14,7 @@ namespace Paxi.Actors.Logs;
 /// <c>LearnerComponents</c> holds the parts that do this, and passes to the next epoch. Its <c>Repair</c> handles a
 /// diverged custom state machine, whereas <c>JournalRepair</c> replaces damaged data on disk with a new snapshot.
 /// </summary>
-public sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
+internal sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
 {
     private readonly ReplicaContext _context;
     private readonly LogRoles _roles;

@@ -3,7 +3,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Logs;
 
 /// <summary>Learner → keeper of a peer: requests the decided entries from this slot on.</summary>
-public sealed record CatchUp(ReplicaId From, long FirstSlot) : IWireMessage
+internal sealed record CatchUp(ReplicaId From, long FirstSlot) : IWireMessage
 {
     /// <summary>The maximum number of <see cref="CatchUpEntries"/> messages in the answer.</summary>
     public int Chunks { get; init; } = 1;
@@ -13,7 +13,7 @@ public sealed record CatchUp(ReplicaId From, long FirstSlot) : IWireMessage
 /// <param name="Truncated">The last slot that the sender has deleted. A learner that lacks it needs a snapshot.</param>
 /// <param name="Decided">The sender knows that every slot up to this one is decided.</param>
 /// <param name="Entries">Consecutive entries, from the requested slot or the end of the previous chunk.</param>
-public sealed record CatchUpEntries(ReplicaId From, long Truncated, long Decided, IReadOnlyList<LogEntry> Entries)
+internal sealed record CatchUpEntries(ReplicaId From, long Truncated, long Decided, IReadOnlyList<LogEntry> Entries)
     : IWireMessage
 {
     /// <summary>Another chunk follows without being asked for.</summary>

@@ -5,7 +5,7 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Logs;
 
 /// <summary>Implements <see cref="IProtocol.Replay"/> for the logs and snapshots of <see cref="LogJournal"/>.</summary>
-public static class LogReplay
+internal static class LogReplay
 {
     /// <summary>Replays the journal of a protocol that has a single log.</summary>
     /// <exception cref="JournalException">The snapshot is damaged or missing.</exception>

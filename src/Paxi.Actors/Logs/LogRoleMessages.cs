@@ -8,7 +8,7 @@ namespace Paxi.Actors.Logs;
 // proposer is the leader. LogKeeper.Handle takes most of the messages for the keeper.
 
 /// <summary>Any role → learner: requests the last executed slot. The answer is <see cref="LearnedTo"/>.</summary>
-public sealed record LearnerQuery : INoSerializationVerificationNeeded
+internal sealed record LearnerQuery : INoSerializationVerificationNeeded
 {
     public static readonly LearnerQuery Instance = new();
 }
@@ -26,7 +26,7 @@ public sealed record Installing(bool IsUnderWay) : INoSerializationVerificationN
 /// Proposer or keeper → learner: requests a snapshot, because the learner has executed slots that the local log does
 /// not record as decided. It is possible that no peer's log does either.
 /// </summary>
-public sealed record LogBehind : INoSerializationVerificationNeeded
+internal sealed record LogBehind : INoSerializationVerificationNeeded
 {
     public static readonly LogBehind Instance = new();
 }
@@ -39,7 +39,7 @@ public sealed record LearnerLate(Ballot Ballot) : INoSerializationVerificationNe
 /// The original request, if this replica proposed it and must answer its clients; otherwise null. It contains the
 /// batch, and the reads that were not stored in the log.
 /// </param>
-public sealed record Learn(long Slot, Ballot Ballot, Batch Batch, Batch? Asked = null)
+internal sealed record Learn(long Slot, Ballot Ballot, Batch Batch, Batch? Asked = null)
     : INoSerializationVerificationNeeded;
 
 /// <summary>Keeper → learner: these slots are decided and durable. The learner reads them from the journal.</summary>
@@ -54,11 +54,11 @@ internal sealed record LearnStored(long First, long Last, ReplicaId? Asked) : IN
 /// Any role → learner: <paramref name="Peer"/> reports that the slots up to this one are decided, but this replica
 /// lacks their entries. The learner fetches them.
 /// </summary>
-public sealed record CommitSeen(long Slot, ReplicaId Peer) : INoSerializationVerificationNeeded;
+internal sealed record CommitSeen(long Slot, ReplicaId Peer) : INoSerializationVerificationNeeded;
 
 /// <summary>Learner → keeper: decided entries that were fetched from a peer, and must be stored.</summary>
 /// <param name="Entries">Consecutive entries, from the first slot that the learner lacked.</param>
-public sealed record Learned(IReadOnlyList<LogEntry> Entries) : INoSerializationVerificationNeeded;
+internal sealed record Learned(IReadOnlyList<LogEntry> Entries) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Keeper → learner: confirms a <see cref="Learned"/> after its writes are durable. The learner limits the unconfirmed

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
@@ -37,8 +36,7 @@ public sealed record LogRoles(string Keeper, string? Proposer = null, string Lea
     /// that a restart reads the log once. The learner must be a <see cref="LogLearnerActor"/> with the same options,
     /// and must follow the keeper in <see cref="IProtocol.Roles"/>.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool KeeperReplaysLog { get; init; }
+    internal bool KeeperReplaysLog { get; init; }
 
     /// <summary>Defines the learner role, with the options from the replica's settings.</summary>
     public RoleDefinition DefineLearner() =>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Epochs;
@@ -23,8 +22,7 @@ namespace Paxi.Actors.Logs;
 /// The change completes only when every new phase-1 quorum has a synced member, which rejects all lower ballots.
 /// </para>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogSyncActor : UntypedActor, IWithTimers
+internal sealed class LogSyncActor : UntypedActor, IWithTimers
 {
     /// <summary>A bound that is not reached after this many ticks is requested again.</summary>
     private const int TicksPerBound = 16;

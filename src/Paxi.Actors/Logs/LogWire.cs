@@ -4,7 +4,7 @@ using static Paxi.Actors.Commands.BatchWire;
 namespace Paxi.Actors.Logs;
 
 /// <summary>The wire format of the log's messages. The sender is in the envelope.</summary>
-public static class LogWire
+internal static class LogWire
 {
     /// <summary>Registers catch-up and snapshots, which take four tags.</summary>
     internal static void Register(WireRegistry registry, byte firstTag, LogRoles roles)

@@ -6,7 +6,7 @@ namespace Paxi.Actors.Logs;
 /// </summary>
 /// <param name="first">The lowest slot that it may hold.</param>
 /// <param name="largest">The maximum number of slots.</param>
-public sealed class SlotRing<T>(long first, int largest)
+internal sealed class SlotRing<T>(long first, int largest)
 {
     private T?[] _items = new T?[4];
 

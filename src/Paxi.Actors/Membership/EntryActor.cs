@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Configuration;
@@ -20,8 +19,7 @@ namespace Paxi.Actors.Membership;
 /// refuses connections is downed. A silent one is not, because a downed node cannot join again until it restarts.
 /// </para>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EntryActor : ReceiveActor, IWithTimers
+internal sealed class EntryActor : ReceiveActor, IWithTimers
 {
     /// <summary>The actor's name under <c>/user</c>.</summary>
     public const string Name = "entry";

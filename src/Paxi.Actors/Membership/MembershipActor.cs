@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
@@ -57,8 +56,7 @@ public static class NodeRoles
 /// decides neither who votes (<see cref="EpochsActor"/>) nor where a voter's messages go.
 /// After each change it publishes a <see cref="MembershipView"/> on the event stream.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MembershipActor : ReceiveActor
+internal sealed class MembershipActor : ReceiveActor
 {
     /// <summary>The actor's name under <c>/user</c>.</summary>
     public const string Name = "membership";
@@ -192,16 +190,14 @@ public sealed class MembershipActor : ReceiveActor
 }
 
 /// <summary>Requests the members of the Akka cluster. The answer is a <see cref="MembershipView"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MembershipQuery : INoSerializationVerificationNeeded
+internal sealed record MembershipQuery : INoSerializationVerificationNeeded
 {
     public static readonly MembershipQuery Instance = new();
 }
 
 /// <summary>The members of the Akka cluster, as this node sees them.</summary>
 /// <param name="Members">The members, sorted by replica ID.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MembershipView(IReadOnlyList<MemberView> Members) : INoSerializationVerificationNeeded
+internal sealed record MembershipView(IReadOnlyList<MemberView> Members) : INoSerializationVerificationNeeded
 {
     /// <summary>Nodes in this Akka.Cluster that have another cluster ID. Do not use their addresses.</summary>
     public IReadOnlyList<MemberView> Foreign { get; init; } = [];
@@ -210,8 +206,7 @@ public sealed record MembershipView(IReadOnlyList<MemberView> Members) : INoSeri
 /// <summary>One incarnation of a replica's process.</summary>
 /// <param name="Address">The address of its actor system, with the UID of the incarnation.</param>
 /// <param name="Status">Its status in Akka.Cluster, such as Joining, Up or Leaving.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MemberView(ReplicaId Id, UniqueAddress Address, string Status, bool Reachable)
+internal sealed record MemberView(ReplicaId Id, UniqueAddress Address, string Status, bool Reachable)
 {
     /// <summary>The advertised REST address, not validated; empty if it has none, and null if unreported.</summary>
     public string? Rest { get; init; }

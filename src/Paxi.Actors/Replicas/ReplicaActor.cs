@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Event;
@@ -51,9 +50,8 @@ namespace Paxi.Actors.Replicas;
 /// Only its retry ends the phase Failed. The first six phases, except Running, are reported as
 /// <see cref="ReplicaState.Starting"/>.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 [SuppressMessage("Design", "CA1001", Justification = "The tracked journal only wraps the store of the host.")]
-public sealed class ReplicaActor : UntypedActor, IWithTimers
+internal sealed class ReplicaActor : UntypedActor, IWithTimers
 {
     /// <summary>
     /// How many failures of its roles within ten minutes a replica answers with an immediate restart. After more, its

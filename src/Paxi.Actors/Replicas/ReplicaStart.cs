@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Epochs;
@@ -22,8 +21,7 @@ namespace Paxi.Actors.Replicas;
 /// The options and dependencies of a replica. Production and simulation differ only in the transport, the store, the
 /// seed and the observer.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaStart
+internal sealed record ReplicaStart
 {
     /// <summary>The ID of this replica.</summary>
     public required ReplicaId Self { get; init; }
@@ -214,7 +212,7 @@ public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
     /// <summary>
     /// Starts a replica. It accepts requests at <c>/user/links</c> once it has read its journal and started its roles.
     /// </summary>
-    public static ReplicaHandle Start(ActorSystem system, ReplicaStart start) => Start(system, start, system.ActorOf);
+    internal static ReplicaHandle Start(ActorSystem system, ReplicaStart start) => Start(system, start, system.ActorOf);
 
     /// <summary>Starts a replica whose two actors are created by <paramref name="actorOf"/>.</summary>
     internal static ReplicaHandle Start(ActorSystem system, ReplicaStart start, Func<Props, string, IActorRef> actorOf)

@@ -15,7 +15,7 @@ namespace Paxi.Actors.Replicas;
 /// the number of retained sessions and versions, and the lease duration. Replicas compare a fingerprint of these
 /// settings and of their epoch's voters at every contact. The durable settings are also part of the journal's identity.
 /// </summary>
-public sealed class AgreedSettings
+internal sealed class AgreedSettings
 {
     private const string Majority = "0";
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Backups;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Sessions;
@@ -16,8 +15,7 @@ namespace Paxi.Actors.Replicas;
 /// <param name="rows">Returns the number of objects that have an executed slot.</param>
 /// <param name="keyAt">Returns the object in a row. An object must never move to a higher row.</param>
 /// <param name="executed">Returns an object's last executed slot.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BackupRecorder(
+internal sealed class BackupRecorder(
     ReplicaContext context, Func<int> rows, Func<int, ObjectKey> keyAt, Func<ObjectKey, long> executed)
 {
     private const int MaxRecordings = 4;

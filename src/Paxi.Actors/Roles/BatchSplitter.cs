@@ -14,7 +14,7 @@ namespace Paxi.Actors.Clients;
 /// </summary>
 /// <param name="context">The context of the role that received the batch.</param>
 /// <param name="machine">Lists the objects of a command.</param>
-public abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine machine)
+internal abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine machine)
 {
     private readonly List<ObjectKey> _objects = [];
 

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
@@ -10,5 +8,4 @@ namespace Paxi.Actors.Epochs;
 /// Whether it may bootstrap a cluster with other new replicas; false if it was told to join a running one.
 /// </param>
 /// <param name="Asks">Whether it asks the voters to restore the vote that it had with a previous journal.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FirstStart(bool Founds, bool Asks);
+internal sealed record FirstStart(bool Founds, bool Asks);

@@ -14,7 +14,7 @@ namespace Paxi.Actors.Replicas;
 
 /// <summary>Asks the leader to make another voter the leader. The reply is a <see cref="TransferResult"/>.</summary>
 /// <param name="Target">The next leader; null for the best voter that is caught up.</param>
-public sealed record TransferLeadership(ReplicaId? Target) : INoSerializationVerificationNeeded;
+internal sealed record TransferLeadership(ReplicaId? Target) : INoSerializationVerificationNeeded;
 
 /// <summary>How a leadership transfer ended.</summary>
 /// <param name="Outcome">Whether the transfer succeeded, or why it did not.</param>
@@ -56,7 +56,7 @@ public enum TransferOutcome
 /// The replica is about to stop. The proposer passes its leadership or its objects to other replicas, declines
 /// transfers to itself, and replies to the sender with <see cref="HandedOver"/>. The roles keep running afterwards.
 /// </summary>
-public sealed record HandOver : INoSerializationVerificationNeeded
+internal sealed record HandOver : INoSerializationVerificationNeeded
 {
     /// <summary>The only instance.</summary>
     public static readonly HandOver Instance = new();
@@ -66,7 +66,7 @@ public sealed record HandOver : INoSerializationVerificationNeeded
 }
 
 /// <summary>The replica has handed over as much as it could, and may stop.</summary>
-public sealed record HandedOver : INoSerializationVerificationNeeded
+internal sealed record HandedOver : INoSerializationVerificationNeeded
 {
     /// <summary>The only instance.</summary>
     public static readonly HandedOver Instance = new();

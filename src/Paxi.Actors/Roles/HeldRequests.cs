@@ -10,7 +10,7 @@ namespace Paxi.Actors.Clients;
 /// <typeparam name="T">A batch, with the data that the role needs to handle it later.</typeparam>
 /// <param name="role">The owning actor. It must call <see cref="TakeExpired"/> on <see cref="HeldDue"/>.</param>
 /// <param name="clock">The clock of that actor.</param>
-public sealed class HeldRequests<T>(IWithTimers role, ITimeProvider clock)
+internal sealed class HeldRequests<T>(IWithTimers role, ITimeProvider clock)
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
 
@@ -66,7 +66,7 @@ public sealed class HeldRequests<T>(IWithTimers role, ITimeProvider clock)
 }
 
 /// <summary>The timer message that tells a role to call <see cref="HeldRequests{T}.TakeExpired"/>.</summary>
-public sealed record HeldDue : INoSerializationVerificationNeeded
+internal sealed record HeldDue : INoSerializationVerificationNeeded
 {
     public static readonly HeldDue Instance = new();
 }

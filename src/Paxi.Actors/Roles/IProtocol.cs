@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Epochs;
@@ -98,14 +97,13 @@ public interface IProtocol
     /// </summary>
     /// <param name="context">Creates a context without roles, for the settings and an empty state machine.</param>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    IReadOnlyList<JournalWrite> PrepareJournal(IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
+    internal IReadOnlyList<JournalWrite> PrepareJournal(IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
         [];
 
     /// <summary>Rebuilds the keys that one replica's journal holds, for a backup without a quorum.</summary>
     /// <exception cref="Journal.JournalException">The journal is damaged.</exception>
     /// <exception cref="NotSupportedException">The protocol does not implement this.</exception>
-    void Replay(JournalReplay replay) => throw new NotSupportedException($"{Name} cannot replay its journal");
+    internal void Replay(JournalReplay replay) => throw new NotSupportedException($"{Name} cannot replay its journal");
 
     /// <summary>
     /// True if the protocol supports membership changes. Its roles must then work on a non-voter, and send

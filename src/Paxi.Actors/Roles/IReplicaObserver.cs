@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
@@ -48,8 +47,7 @@ public interface IReplicaObserver
     void ResultsExpired(ReplicaId replica, long bytes) { }
 
     /// <summary>The replica proposes a sweep, in which this epoch erases the logs of these objects.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) { }
+    internal void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) { }
 
     /// <summary>
     /// A role's state may have changed. The simulator keeps the object, and checks the <see cref="ReplicaInvariant"/>s
@@ -110,8 +108,7 @@ public interface IReplicaObserver
     /// </summary>
     /// <param name="attempt">As in <see cref="SlotShare"/>.</param>
     /// <param name="position">The number of transactions that precede it in the attempt.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command) { }
+    internal void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command) { }
 
     // The following methods are for a protocol without a log (CommandOrder.None).
 
@@ -199,7 +196,7 @@ public enum SlotShareKind : byte
 public readonly record struct SlotShare(SlotShareKind Kind, UInt128 Attempt, int Bytes);
 
 /// <summary>An observer that ignores everything.</summary>
-public sealed class NullObserver : IReplicaObserver
+internal sealed class NullObserver : IReplicaObserver
 {
     /// <summary>The only instance; the class has no state.</summary>
     public static readonly NullObserver Instance = new();

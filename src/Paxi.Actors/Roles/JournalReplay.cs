@@ -17,7 +17,7 @@ namespace Paxi.Actors.Replicas;
 /// leader that heard from this replica alone would choose the same values.
 /// </para>
 /// </summary>
-public sealed class JournalReplay
+internal sealed class JournalReplay
 {
     private readonly List<KeyValueStore> _stores = [];
 
@@ -128,7 +128,7 @@ public sealed class JournalReplay
 /// Asks a replica to write the state that it has only in memory to its journal. The replica sends this message back
 /// when that is durable, or at once if it has no such state. No answer comes if its roles stop meanwhile.
 /// </summary>
-public sealed record CheckpointRequest : Akka.Actor.INoSerializationVerificationNeeded
+internal sealed record CheckpointRequest : Akka.Actor.INoSerializationVerificationNeeded
 {
     /// <summary>Whether a compaction follows, so that the role should also delete every record that it can.</summary>
     public bool Compacts { get; init; }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
@@ -25,8 +24,7 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 /// <param name="context">The context of the replica.</param>
 /// <param name="machine">The state machine that holds the objects.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
+internal sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
 {
     private readonly IStateMachine _machine = machine;
     private readonly StoreMonitor? _monitor = context.StoreMonitor;

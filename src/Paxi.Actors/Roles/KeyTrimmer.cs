@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Roles;
@@ -17,8 +16,7 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 /// <param name="context">The context of the role that executes commands.</param>
 /// <param name="lastSlot">Returns a key's last executed slot, and the replica that proposed it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long Slot, ReplicaId Owner)> lastSlot)
+internal sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long Slot, ReplicaId Owner)> lastSlot)
 {
     private const int MaxVisitsPerStep = 4096;
     private const int MaxTrimsPerStep = 256;

@@ -1,19 +1,16 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Replicas;
 
 /// <summary>Role → gateway: these well-formed blocks will not be answered, so their clients must resend them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommandsDropped(Batch batch) : INoSerializationVerificationNeeded
+internal sealed class CommandsDropped(Batch batch) : INoSerializationVerificationNeeded
 {
     internal Batch Batch { get; } = batch;
 }
 
 /// <summary>Role → gateway: the blocks that were passed on to this peer may be lost, and a retry can succeed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ProposerLost(ReplicaId peer) : INoSerializationVerificationNeeded
+internal sealed class ProposerLost(ReplicaId peer) : INoSerializationVerificationNeeded
 {
     internal ReplicaId Peer { get; } = peer;
 }

@@ -16,7 +16,7 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 /// <param name="context">The context of the replica.</param>
 /// <param name="machine">The state machine that holds the objects.</param>
-public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
+internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
 {
     private readonly ChangeFeed? _feed = context.StoreMonitor?.Feed;
     private readonly KeyValueStore? _store = IWrappedMachine.StoreWithin(machine);

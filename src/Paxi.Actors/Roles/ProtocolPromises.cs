@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Replicas;
@@ -50,22 +49,19 @@ public sealed record ProtocolPromises(
     /// <summary>
     /// Whether each key is decided by the quorums of its placement rule (<see cref="ReplicaContext.KeyQuorums"/>).
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool PlacementRules { get; init; }
+    internal bool PlacementRules { get; init; }
 
     /// <summary>
     /// Whether the owner of an object answers <see cref="ReadMode.Leader"/> under a lease, in epochs that have a
     /// placement. The gateway then passes such reads to the proposer instead of the reader.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool OwnerLeases { get; init; }
+    internal bool OwnerLeases { get; init; }
 
     /// <summary>
     /// Whether a protocol with a log for each key limits old versions: its proposers use <see cref="KeyFloors"/>, and
     /// every replica stores every key and runs a <see cref="KeyTrimmer"/>.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool LimitsVersions { get; init; }
+    internal bool LimitsVersions { get; init; }
 
     /// <summary>Whether each key has its own order, and so its own revisions.</summary>
     public bool HasKeyLogs => Owners && Transactions && !OneLog;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 
@@ -10,8 +9,7 @@ namespace Paxi.Actors.Replicas;
 /// <param name="isRefused">
 /// Whether the commands were discarded before being proposed or forwarded, so they may get new sequence numbers.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class QuorumMissing(Batch batch, string reason, bool isRefused) : INoSerializationVerificationNeeded
+internal sealed class QuorumMissing(Batch batch, string reason, bool isRefused) : INoSerializationVerificationNeeded
 {
     internal Batch Batch => batch;
 

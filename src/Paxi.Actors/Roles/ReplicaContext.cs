@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
@@ -56,8 +55,7 @@ public sealed record ReplicaContext
     public bool EndsEpoch => NextEpoch is not null;
 
     /// <summary>The epoch for which the roles are stopping; null unless <see cref="EndsEpoch"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Epoch? NextEpoch => Volatile.Read(ref _nextEpoch.Value);
+    internal Epoch? NextEpoch => Volatile.Read(ref _nextEpoch.Value);
 
     /// <summary>The quorums of the old voters in a joint epoch, otherwise those of the epoch.</summary>
     public QuorumSystem OldQuorums
@@ -67,8 +65,7 @@ public sealed record ReplicaContext
     }
 
     /// <summary>The quorums of each key, for a protocol with a log for each key.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public KeyQuorums KeyQuorums
+    internal KeyQuorums KeyQuorums
     {
         get => field ?? new KeyQuorums(Quorums);
         init;
@@ -84,12 +81,10 @@ public sealed record ReplicaContext
     /// Whether a sync of the journal has been running for 5 s, or for four election timeouts if that is longer. The
     /// replica cannot vote then, so its heartbeats should not keep its peers waiting for it.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsDiskStalled => Disk?.CheckForStall() is not null;
+    internal bool IsDiskStalled => Disk?.CheckForStall() is not null;
 
     /// <summary>Says whether a role's snapshot or checkpoint fits on the disk.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public DiskBudget DiskBudget { get; internal init; } = new(store: null);
+    internal DiskBudget DiskBudget { get; init; } = new(store: null);
 
     /// <summary>
     /// The durable state, for recovery before the first message. After that, roles write only through
@@ -139,24 +134,19 @@ public sealed record ReplicaContext
     // Only the replica uses the following members. The public ones are hidden, and stay public for compatibility.
 
     /// <summary>How a replica without an epoch starts; null if the epoch has taken effect here.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public FirstStart? FirstStart { get; init; }
+    internal FirstStart? FirstStart { get; init; }
 
     /// <summary>The voters in the configuration, which may differ from those in the journal.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public ImmutableArray<ReplicaId> Configured { get; init; } = [];
+    internal ImmutableArray<ReplicaId> Configured { get; init; } = [];
 
     /// <summary>Whether the roles start only after the configured peers were asked for their cluster ID.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool HoldsBack { get; init; }
+    internal bool HoldsBack { get; init; }
 
     /// <summary>Whether the replica asks the voters to restore the vote that it had with a previous journal.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool AsksForVote { get; init; }
+    internal bool AsksForVote { get; init; }
 
     /// <summary>The value of <see cref="IProtocol.ChangesMembers"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool ChangesMembers { get; init; } = true;
+    internal bool ChangesMembers { get; init; } = true;
 
     /// <summary>Whether the roles continue with the state machine of the last epoch.</summary>
     internal bool HasRetainedStateMachine => FromLastEpoch?.ContainsKey(nameof(OwnStateMachine)) == true;
@@ -211,8 +201,7 @@ public sealed record ReplicaContext
     internal long? DefaultQuota { get; init; }
 
     /// <summary>The heap limit of this replica in bytes; null if it is not known, as in a simulation.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public long? HeapBytes { get; internal init; }
+    internal long? HeapBytes { get; init; }
 
     /// <summary>Wraps a state machine with sessions. Replace it for semantics other than exactly-once.</summary>
     public Func<IStateMachine, SessionLimits, ReplicatedState> ReplicatedState { get; init; } =
@@ -239,34 +228,28 @@ public sealed record ReplicaContext
     public void CountTowardsQuota(Func<long> bytes) => Usage.Attach(bytes);
 
     /// <summary>False if the replica has a custom state machine.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool HasKeyValueStore => StoreMonitor is { IsStore: not false };
+    internal bool HasKeyValueStore => StoreMonitor is { IsStore: not false };
 
     /// <summary>The bytes that count towards this replica's quota, and that quota if it has one.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public (long Used, long? Quota) QuotaUsage => (Usage.Bytes, Usage.QuotaBytes > 0 ? Usage.QuotaBytes : DefaultQuota);
+    internal (long Used, long? Quota) QuotaUsage => (Usage.Bytes, Usage.QuotaBytes > 0 ? Usage.QuotaBytes : DefaultQuota);
 
     /// <summary>Whether the voters have agreed on the feature level at which keys may forget sessions.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool AllowsSessionTrims => StoreMonitor is { AllowsWriteLimits: true };
+    internal bool AllowsSessionTrims => StoreMonitor is { AllowsWriteLimits: true };
 
     /// <summary>Sets the text after "reclaiming deleted keys waits for" in a quota error; null omits both.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void ReportReclaiming(string? waitsFor) => Usage.ReclaimingWaitsFor = waitsFor;
+    internal void ReportReclaiming(string? waitsFor) => Usage.ReclaimingWaitsFor = waitsFor;
 
     /// <summary>
     /// Reports the number of keys for which this replica has won phase 1. Replicas that all report 0 are unhealthy
     /// while they lack a phase-1 quorum.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void ReportOwnedKeys(int count) => Contact.OwnsNoKeys = count == 0;
+    internal void ReportOwnedKeys(int count) => Contact.OwnsNoKeys = count == 0;
 
     /// <summary>
     /// The last time at which the given replica only had to catch up to become a voter. Null unless the local replica
     /// has coordinated that membership change.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public TimeSpan? VoteExpectedAt(ReplicaId replica) => ExpectedVoters.Find(replica);
+    internal TimeSpan? VoteExpectedAt(ReplicaId replica) => ExpectedVoters.Find(replica);
 
     /// <summary>
     /// Reports a term or ballot number for the response headers of the etcd API, which show the highest one.
@@ -316,8 +299,7 @@ public sealed record ReplicaContext
     }
 
     /// <summary>The next roles use the same <see cref="OwnStateMachine"/> if their epoch meets the condition.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void KeepStateMachineIf(Func<Epoch, bool> condition) => ForNextEpoch[nameof(KeepStateMachineIf)] = condition;
+    internal void KeepStateMachineIf(Func<Epoch, bool> condition) => ForNextEpoch[nameof(KeepStateMachineIf)] = condition;
 
     /// <summary>Returns the object that the previous epoch kept under this name, or null.</summary>
     public T? KeptFromLastEpoch<T>(string name)

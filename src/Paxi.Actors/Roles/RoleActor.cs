@@ -40,7 +40,7 @@ public abstract class RoleActor : UntypedActor, IWithTimers
     }
 
     /// <summary>A message for a periodic timer. The role must start the timer itself.</summary>
-    protected sealed record Tick : INoSerializationVerificationNeeded
+    private protected sealed record Tick : INoSerializationVerificationNeeded
     {
         /// <summary>Both the key and the message of the timer.</summary>
         public static readonly Tick Instance = new();

@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>A counter that appears both in a role's status and in the metrics.</summary>
-public sealed class RoleCounter(Counter<long> metric, ReplicaId replica)
+internal sealed class RoleCounter(Counter<long> metric, ReplicaId replica)
 {
     private readonly KeyValuePair<string, object?> _tag = new("replica", replica.ToString());
     private long _count;

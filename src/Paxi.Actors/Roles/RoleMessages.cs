@@ -11,7 +11,7 @@ namespace Paxi.Actors.Replicas;
 /// first message that a role gets from the replica. Nothing arrives from peers or clients before all roles have it in
 /// their mailbox.
 /// </summary>
-public sealed record RolesStarted : INoSerializationVerificationNeeded
+internal sealed record RolesStarted : INoSerializationVerificationNeeded
 {
     public static readonly RolesStarted Instance = new();
 }
@@ -41,7 +41,7 @@ public sealed record Propose(Batch Batch) : INoSerializationVerificationNeeded
 /// <param name="Asked">As in <see cref="Propose.Asked"/>.</param>
 /// <param name="Hops">As in <see cref="Propose.Hops"/>.</param>
 /// <param name="Batch">Blocks of any number of sessions.</param>
-public sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Batch) : INoSerializationVerificationNeeded
+internal sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Batch) : INoSerializationVerificationNeeded
 {
     /// <summary>As in <see cref="Propose.Mode"/>.</summary>
     public ReadMode Mode { get; init; }
@@ -81,7 +81,7 @@ public sealed record Executed(long Slot, Ballot Ballot, long ExecutedTo, IReadOn
 /// Asks a replica for the owner of an object; the reply is an <see cref="OwnerAnswer"/>. The replica forwards the query
 /// to its proposer if every replica proposes, and otherwise to its gateway.
 /// </summary>
-public sealed record OwnerQuery(ObjectKey Object) : INoSerializationVerificationNeeded;
+internal sealed record OwnerQuery(ObjectKey Object) : INoSerializationVerificationNeeded;
 
 /// <summary>The owner as far as this replica knows. In a protocol with a single leader, that is the leader.</summary>
 /// <param name="Owner">Null if no owner is known.</param>

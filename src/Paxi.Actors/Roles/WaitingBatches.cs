@@ -8,7 +8,7 @@ namespace Paxi.Actors.Clients;
 /// oldest batch is overdue, new ones are refused: their clients would time out before they are decided, and a leader
 /// that works only on abandoned requests never recovers.
 /// </summary>
-public sealed class WaitingBatches(int maxWaiting, TimeSpan maxWait, int maxCommands, long maxBytes)
+internal sealed class WaitingBatches(int maxWaiting, TimeSpan maxWait, int maxCommands, long maxBytes)
 {
     private const int GatheredCommands = 16;
 

@@ -4,7 +4,7 @@ namespace Paxi.Actors.Rounds;
 /// The batching delay. A message has the same overhead for one request as for many. So while a batch is in flight, the
 /// next one collects requests for a limited time. When nothing is in flight, requests are sent at once.
 /// </summary>
-public static class Pacing
+internal static class Pacing
 {
     /// <summary>Returns the remaining delay of the next batch; zero if it should be sent now.</summary>
     /// <param name="isIdle">Whether no batch is in flight.</param>

@@ -5,7 +5,7 @@ namespace Paxi.Actors.Rounds;
 /// <param name="pace">The minimum time between overlapping rounds, unless a full batch is queued.</param>
 /// <param name="maxCount">The maximum number of requests in a round.</param>
 /// <param name="maxBytes">The maximum bytes of a round. A larger request is sent alone.</param>
-public sealed class RoundQueue<T>(int pipeline, TimeSpan pace, int maxCount, long maxBytes)
+internal sealed class RoundQueue<T>(int pipeline, TimeSpan pace, int maxCount, long maxBytes)
 {
     private readonly Queue<(T Request, int Bytes, TimeSpan Since)> _waiting = new();
     private long _bytes;

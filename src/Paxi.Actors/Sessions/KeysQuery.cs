@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Backups;
 using Paxi.Actors.Commands;
@@ -30,7 +29,7 @@ namespace Paxi.Actors.Replicas;
 /// </para>
 /// </summary>
 /// <param name="wantsKeys">False to query only the quorums.</param>
-public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeeded
+internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeeded
 {
     private const string HasRevisions = "its store has begun revisions meanwhile";
 
@@ -74,7 +73,6 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
         (wantsKeys && Report is not { IsLocal: true }) || BackupRequest?.Step == BackupStep.Mark;
 
     /// <summary>Whether the query is a step of a backup of whole transactions. A protocol may ignore that.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsBackupStep => BackupRequest is not null;
 
     /// <summary>Set by a replica that lacks even the names of some keys, so that it cannot scan them alone.</summary>

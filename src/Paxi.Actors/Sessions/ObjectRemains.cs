@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>The counters of a deleted key or released lock that must not be reused after it is erased.</summary>
 /// <param name="Revision">The revision of its deletion; 0 if it has none.</param>
 /// <param name="Fence">The last fencing token of a released lock; otherwise 0.</param>
 /// <param name="Sessions">Each session's highest executed or abandoned sequence number on the object.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ObjectRemains(long Revision, long Fence, IReadOnlyList<KeyValuePair<ulong, long>> Sessions);
+internal sealed record ObjectRemains(long Revision, long Fence, IReadOnlyList<KeyValuePair<ulong, long>> Sessions);

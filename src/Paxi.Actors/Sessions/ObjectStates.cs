@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
@@ -57,8 +56,7 @@ public abstract class ObjectStates
     /// default implementation returns the whole state of each changed object.
     /// </summary>
     /// <returns>For each object, the input of <see cref="ApplyChange"/>; empty if it has not changed.</returns>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
+    internal virtual ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
     {
         var before = Array.ConvertAll(objects, StateOf);
         Execute(objects, command, results);
@@ -75,8 +73,7 @@ public abstract class ObjectStates
 
     /// <summary>Applies a decided change from <see cref="TryForChanges"/> to the state on which it was tried.</summary>
     /// <exception cref="Wire.WireFormatException">The bytes are not a change of an object.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change) => ReadObject(key, change);
+    internal virtual void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change) => ReadObject(key, change);
 
     /// <summary>
     /// Completes the commands as <see cref="CommandStatus.Invalid"/> without executing them, and records that in the
@@ -101,8 +98,7 @@ public abstract class ObjectStates
     /// Reduces a state that <see cref="WriteObject"/> wrote to what can affect the outcome of a transaction. Old
     /// versions never do, and only the first object's sessions do.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state, bool keepsSessions) => state;
+    internal virtual ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state, bool keepsSessions) => state;
 
     /// <summary>Replaces the object's state and sessions by what <see cref="WriteObject"/> wrote.</summary>
     /// <exception cref="Wire.WireFormatException">
@@ -114,8 +110,7 @@ public abstract class ObjectStates
     /// Raises the revision and the fencing token of a key above all that the lost zone may have made. It does nothing
     /// for a custom state machine.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual void RaiseAbove(ZoneLoss loss, ObjectKey key)
+    internal virtual void RaiseAbove(ZoneLoss loss, ObjectKey key)
     {
     }
 
@@ -126,20 +121,20 @@ public abstract class ObjectStates
     public virtual int ResultBytes(byte[] state) => 0;
 
     /// <summary>Whether <see cref="ExpireResults(ObjectKey, ResultMark)"/> would drop a result now.</summary>
-    public virtual bool HasExpiredResults(ObjectKey key, ResultMark mark) => false;
+    internal virtual bool HasExpiredResults(ObjectKey key, ResultMark mark) => false;
 
     /// <summary>
     /// Drops the object's results that the mark covers, and moves the mark to those that remain. The sessions still
     /// know that the commands were executed: a late copy ends as <see cref="CommandStatus.ResultDropped"/>, or as
     /// <see cref="CommandStatus.Invalid"/> without a reason if the command was refused.
     /// </summary>
-    public virtual void ExpireResults(ObjectKey key, ResultMark mark)
+    internal virtual void ExpireResults(ObjectKey key, ResultMark mark)
     {
     }
 
     /// <summary>The same for a state that <see cref="WriteObject"/> wrote.</summary>
     /// <returns>A new state, or the given array if nothing was dropped or it cannot be read.</returns>
-    public virtual byte[] ExpireResults(byte[] state, ResultMark mark) => state;
+    internal virtual byte[] ExpireResults(byte[] state, ResultMark mark) => state;
 
     /// <summary>
     /// Tells the replica that an object has a new decided state, after a slot or a restore, so that it can expire keys
@@ -162,8 +157,7 @@ public abstract class ObjectStates
     /// Tells the replica that all stored objects were read. It then no longer expires the keys that the last roles had
     /// and that were erased from the journal since, because an expiry would create them again.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void ReportLoaded(Func<ObjectKey, bool> isAbsent) => Loaded?.Invoke(isAbsent);
+    internal void ReportLoaded(Func<ObjectKey, bool> isAbsent) => Loaded?.Invoke(isAbsent);
 
     internal Action<Func<ObjectKey, bool>>? Loaded { get; set; }
 
@@ -189,42 +183,35 @@ public abstract class ObjectStates
     /// The approximate bytes that an absent key or a released lock counts towards the quota, without its results. Null
     /// for every other object, which must not be erased.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual int? ErasableBytes(ObjectKey key) => null;
+    internal virtual int? ErasableBytes(ObjectKey key) => null;
 
     /// <summary>
     /// An erased fencing token becomes the floor of all new locks, and any writer of a key can choose it. After this
     /// call, a lock has no <see cref="ErasableBytes"/> if its token is far above both that floor and the time.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual void LimitErasedFences(KeyGeneration generation, ITimeProvider clock)
+    internal virtual void LimitErasedFences(KeyGeneration generation, ITimeProvider clock)
     {
     }
 
     /// <summary>The counters to preserve when an object with <see cref="ErasableBytes"/> is erased.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual ObjectRemains RemainsOf(ObjectKey key) => throw new NotSupportedException("no object can be erased");
+    internal virtual ObjectRemains RemainsOf(ObjectKey key) => throw new NotSupportedException("no object can be erased");
 
     /// <summary>The approximate number of the object's sessions, which <see cref="RemainsOf"/> lists.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual int SessionCount(ObjectKey key) => 0;
+    internal virtual int SessionCount(ObjectKey key) => 0;
 
     /// <summary>
     /// Removes each listed session unless it has a higher sequence number than the listed one. The object would then
     /// execute those commands again, so the protocol must never pass them to it.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual void TrimSessions(ObjectKey key, IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
+    internal virtual void TrimSessions(ObjectKey key, IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
     {
     }
 
     /// <summary>The highest epoch with which the object's sessions were trimmed; 0 if they never were.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual long TrimmedIn(ObjectKey key) => 0;
+    internal virtual long TrimmedIn(ObjectKey key) => 0;
 
     /// <summary>Removes the object's state and sessions, as if it had never been written.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual void Erase(ObjectKey key) => throw new NotSupportedException("no object can be erased");
+    internal virtual void Erase(ObjectKey key) => throw new NotSupportedException("no object can be erased");
 
     /// <summary>Adds the protocol's own copies of objects to <see cref="KeyValueStore.HeldBytes"/>.</summary>
     /// <param name="change">In bytes; negative when they are released.</param>

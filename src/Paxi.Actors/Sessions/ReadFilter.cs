@@ -7,7 +7,7 @@ namespace Paxi.Actors.StateMachines;
 /// Removes the reads from batches, because they need not be agreed on, stored or sent to other replicas.
 /// </summary>
 /// <param name="machine">Used only to identify reads.</param>
-public sealed class ReadFilter(IStateMachine machine)
+internal sealed class ReadFilter(IStateMachine machine)
 {
     private readonly List<(long Sequence, ReadOnlyMemory<byte> Body)> _kept = [];
 

@@ -23,7 +23,7 @@ namespace Paxi.Actors.StateMachines;
 /// <see cref="SessionsByObject"/> stores the sessions, <see cref="ObjectStateCodec"/> defines an object's encoding, and
 /// <see cref="KeyInspector"/> decides which deleted keys may be erased.
 /// </remarks>
-public sealed class ReplicatedObjects : ObjectStates
+internal sealed class ReplicatedObjects : ObjectStates
 {
     private readonly IObjectStateMachine _machine;
     private readonly KeyValueStore? _store;
@@ -102,7 +102,7 @@ public sealed class ReplicatedObjects : ObjectStates
     /// <summary>Executes a dry run, which replicas do not compare. The caller then restores the objects.</summary>
     public override void Try(ReadOnlySpan<ObjectKey> objects, Batch batch) => Try(objects, batch, results: null);
 
-    public override ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
+    internal override ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
     {
         var before = Array.ConvertAll(objects, MachineStateOf);
         var outcome = Try(objects, command, results);
@@ -121,7 +121,7 @@ public sealed class ReplicatedObjects : ObjectStates
         return changes;
     }
 
-    public override void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change)
+    internal override void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change)
     {
         var (outcome, state) = ObjectChange.Read(change);
         if (state is not null)
@@ -174,7 +174,7 @@ public sealed class ReplicatedObjects : ObjectStates
         state.Write(_writer.WrittenSpan);
     }
 
-    public override ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state, bool keepsSessions)
+    internal override ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state, bool keepsSessions)
     {
         var (content, version) = ObjectStateCodec.Verify(state);
         var reader = new WireReader(content);
@@ -208,7 +208,7 @@ public sealed class ReplicatedObjects : ObjectStates
 
     // Maintenance, which ObjectStates describes: the loss of a zone, result expiry, and the erasure of dead keys.
 
-    public override void RaiseAbove(ZoneLoss loss, ObjectKey key)
+    internal override void RaiseAbove(ZoneLoss loss, ObjectKey key)
     {
         ArgumentNullException.ThrowIfNull(loss);
         _store?.RaiseToFloors(key, loss);
@@ -218,11 +218,11 @@ public sealed class ReplicatedObjects : ObjectStates
 
     public override int ResultBytes(byte[] state) => ObjectStateCodec.ResultBytes(state);
 
-    public override bool HasExpiredResults(ObjectKey key, ResultMark mark) => _sessions.HasExpiredResults(key, mark);
+    internal override bool HasExpiredResults(ObjectKey key, ResultMark mark) => _sessions.HasExpiredResults(key, mark);
 
-    public override void ExpireResults(ObjectKey key, ResultMark mark) => _sessions.ExpireResults(key, mark);
+    internal override void ExpireResults(ObjectKey key, ResultMark mark) => _sessions.ExpireResults(key, mark);
 
-    public override byte[] ExpireResults(byte[] state, ResultMark mark) =>
+    internal override byte[] ExpireResults(byte[] state, ResultMark mark) =>
         ObjectStateCodec.ExpireResults(state, mark, _writer);
 
     public override void CountBytes(long change) => _sessions.CountBytes(change);
@@ -230,27 +230,27 @@ public sealed class ReplicatedObjects : ObjectStates
     /// <inheritdoc/>
     public override bool LoadsEagerly(ObjectKey key) => _store is not null && LockWrites.IsLockKey(key.Span, lease: 0);
 
-    public override int? ErasableBytes(ObjectKey key) => _keys.ErasableBytes(key);
+    internal override int? ErasableBytes(ObjectKey key) => _keys.ErasableBytes(key);
 
-    public override void LimitErasedFences(KeyGeneration generation, ITimeProvider clock)
+    internal override void LimitErasedFences(KeyGeneration generation, ITimeProvider clock)
     {
         ArgumentNullException.ThrowIfNull(generation);
         _keys.FenceLimit = (generation.FenceFloor, clock);
     }
 
-    public override ObjectRemains RemainsOf(ObjectKey key) => _keys.RemainsOf(key);
+    internal override ObjectRemains RemainsOf(ObjectKey key) => _keys.RemainsOf(key);
 
-    public override int SessionCount(ObjectKey key) => _sessions.CountOf(key);
+    internal override int SessionCount(ObjectKey key) => _sessions.CountOf(key);
 
-    public override long TrimmedIn(ObjectKey key) => _sessions.TrimmedIn(key);
+    internal override long TrimmedIn(ObjectKey key) => _sessions.TrimmedIn(key);
 
-    public override void TrimSessions(ObjectKey key, IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
+    internal override void TrimSessions(ObjectKey key, IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
     {
         ArgumentNullException.ThrowIfNull(retired);
         _sessions.Trim(key, retired, epoch);
     }
 
-    public override void Erase(ObjectKey key)
+    internal override void Erase(ObjectKey key)
     {
         _machine.ReadObject(key, default);
         _sessions.Remove(key);

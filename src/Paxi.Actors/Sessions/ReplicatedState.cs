@@ -70,7 +70,7 @@ public class ReplicatedState
     internal IStateMachine Machine { get; }
 
     /// <summary>Adds the keys that the state holds.</summary>
-    public virtual void ListKeys(KeysQuery query) => query.Add(Machine);
+    internal virtual void ListKeys(KeysQuery query) => query.Add(Machine);
 
     internal MachineMonitor? MachineMonitor => _guard?.MachineMonitor;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 
@@ -13,8 +12,7 @@ namespace Paxi.Actors.Telemetry;
 /// The spans and durations that replicas record for commands, named by OpenTelemetry's conventions for RPC servers. A
 /// command has spans only if the client's span is sampled. Keys and values are never recorded.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ReplicaTelemetry
+internal static class ReplicaTelemetry
 {
     /// <summary>The name of the activity source and the meter, for <c>AddSource</c> and <c>AddMeter</c>.</summary>
     public const string Name = "Paxi.Replica";

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Akka.Actor;
 
 namespace Paxi.Actors.Telemetry;
@@ -8,8 +7,7 @@ namespace Paxi.Actors.Telemetry;
 /// Requests a <see cref="TrafficReport"/> from the links of a replica in this process. The replica starts counting and
 /// timing its replies to clients at the first query, and stops ten seconds after the last.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TrafficQuery : INoSerializationVerificationNeeded
+internal sealed record TrafficQuery : INoSerializationVerificationNeeded
 {
     /// <summary>The singleton instance.</summary>
     public static readonly TrafficQuery Instance = new();
@@ -18,8 +16,7 @@ public sealed record TrafficQuery : INoSerializationVerificationNeeded
 /// <summary>A replica's traffic with its peers and clients.</summary>
 /// <param name="Links">One entry for each peer, sorted by ID.</param>
 /// <param name="Clients">The client traffic; null while the replica's roles are not running.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TrafficReport(ImmutableArray<LinkTraffic> Links, ClientTraffic? Clients) : INoSerializationVerificationNeeded;
+internal sealed record TrafficReport(ImmutableArray<LinkTraffic> Links, ClientTraffic? Clients) : INoSerializationVerificationNeeded;
 
 /// <summary>The traffic on the link from a replica to one peer.</summary>
 /// <param name="Peer">The receiving replica.</param>
@@ -27,8 +24,7 @@ public sealed record TrafficReport(ImmutableArray<LinkTraffic> Links, ClientTraf
 /// <param name="Dropped">How many of them were dropped by an injected fault or a full queue.</param>
 /// <param name="Delay">The delay that injected faults currently add; zero without any.</param>
 /// <param name="Loss">The fraction of messages that injected faults currently drop, from 0 to 1.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LinkTraffic(ReplicaId Peer, long Sent, long Dropped, TimeSpan Delay, double Loss);
+internal sealed record LinkTraffic(ReplicaId Peer, long Sent, long Dropped, TimeSpan Delay, double Loss);
 
 /// <summary>Statistics of a replica's replies to its own clients, including those to forwarded commands.</summary>
 /// <param name="Since">When the counts began, by the monotonic clock of the replica's scheduler.</param>
@@ -36,8 +32,7 @@ public sealed record LinkTraffic(ReplicaId Peer, long Sent, long Dropped, TimeSp
 /// <param name="Refused">The number of refused requests, each of which has one or more commands.</param>
 /// <param name="Timed">How many of the commands were timed: at most one in 10 ms.</param>
 /// <param name="Latencies">The times from arrival to reply of the last 128 timed commands, oldest first.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClientTraffic(TimeSpan Since, long Answered, long Refused, long Timed, ImmutableArray<TimeSpan> Latencies)
+internal sealed record ClientTraffic(TimeSpan Since, long Answered, long Refused, long Timed, ImmutableArray<TimeSpan> Latencies)
 {
     /// <summary>The commands among <see cref="Answered"/> that got an error. They are not timed.</summary>
     internal long Failed { get; init; }
@@ -50,5 +45,4 @@ public sealed record ClientTraffic(TimeSpan Since, long Answered, long Refused, 
 /// <param name="Peer">The peer whose link faults apply.</param>
 /// <param name="Recipient">An actor of that peer.</param>
 /// <param name="Message">A small message that Akka.Remote can serialize.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LinkProbe(ReplicaId Peer, IActorRef Recipient, object Message) : INoSerializationVerificationNeeded;
+internal sealed record LinkProbe(ReplicaId Peer, IActorRef Recipient, object Message) : INoSerializationVerificationNeeded;

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 
 /// <summary>Gives the message registry to the serializers, and counts refused messages.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WireExtension : IExtension
+internal sealed class WireExtension : IExtension
 {
     private readonly WireState _state;
 
@@ -29,8 +27,7 @@ public sealed class WireExtension : IExtension
 }
 
 /// <summary>Registers <see cref="WireExtension"/> with Akka.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WireExtensionProvider : ExtensionIdProvider<WireExtension>
+internal sealed class WireExtensionProvider : ExtensionIdProvider<WireExtension>
 {
     public override WireExtension CreateExtension(ExtendedActorSystem system) => new(system);
 }

@@ -3,7 +3,7 @@ using Paxi.Bench.Workloads;
 namespace Paxi.Bench.Loads;
 
 /// <summary>The client interface of a benchmarked system.</summary>
-public interface IDriver : IAsyncDisposable
+internal interface IDriver : IAsyncDisposable
 {
     /// <summary>Performs an operation, one at a time per client. Failures are returned, not thrown.</summary>
     /// <param name="client">The zero-based index of the client.</param>

@@ -6,7 +6,7 @@ namespace Paxi.Bench.Loads;
 /// <param name="Operations">The number of operations (N) after which the window closes early; 0 for no limit.</param>
 /// <param name="Rate">Arrivals per second of an open loop; 0 for a closed one.</param>
 /// <param name="Zones">The number of client zones. Client c is in zone c % Zones.</param>
-public sealed record LoadPlan(int Clients, TimeSpan WarmUp, TimeSpan Time, long Operations = 0, double Rate = 0, int Zones = 1)
+internal sealed record LoadPlan(int Clients, TimeSpan WarmUp, TimeSpan Time, long Operations = 0, double Rate = 0, int Zones = 1)
 {
     /// <summary>How long to wait for the last replies. It must be longer than the driver's own timeout.</summary>
     public TimeSpan Drain { get; init; } = TimeSpan.FromSeconds(30);
@@ -17,7 +17,7 @@ public sealed record LoadPlan(int Clients, TimeSpan WarmUp, TimeSpan Time, long 
 /// <param name="Elapsed">The time since the phase began.</param>
 /// <param name="Length">The duration of the phase; null if unknown.</param>
 /// <param name="Operations">The operations completed in the window so far.</param>
-public readonly record struct LoadTick(string Phase, TimeSpan Elapsed, TimeSpan? Length, long Operations)
+internal readonly record struct LoadTick(string Phase, TimeSpan Elapsed, TimeSpan? Length, long Operations)
 {
     /// <summary>The number of operations in a phase that ends after a count instead of a duration.</summary>
     internal long? Total { get; init; }

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Paxi.Bench.Measurement;
 
 /// <summary>Detects runs that were limited by the load generator instead of the system under test.</summary>
-public static class Bottleneck
+internal static class Bottleneck
 {
     /// <summary>A thread is saturated if it runs for more than this fraction of the time.</summary>
     public const double ThreadLimit = 0.9;

@@ -11,7 +11,7 @@ namespace Paxi.Bench.Measurement;
 /// the end is included.
 /// </summary>
 /// <remarks>The counters are striped by zone and client, to reduce contention and give per-zone latencies.</remarks>
-public sealed class LoadMeter
+internal sealed class LoadMeter
 {
     /// <summary>The maximum number of seconds for which per-second counts are kept.</summary>
     public const int MaxSeconds = 86_400;

@@ -6,7 +6,7 @@ using Paxi.TestKit.Linearizability;
 namespace Paxi.Bench.Measurement;
 
 /// <summary>Latencies in milliseconds.</summary>
-public sealed record LatencySummary(double Mean, double P50, double P95, double P99, double P999, double Max)
+internal sealed record LatencySummary(double Mean, double P50, double P95, double P99, double P999, double Max)
 {
     private const double PerMillisecond = 1e6;
 
@@ -27,10 +27,10 @@ public sealed record LatencySummary(double Mean, double P50, double P95, double 
 /// <summary>The traffic from one replica to another.</summary>
 /// <param name="Messages">The number of messages. Several may share one Akka.Remote envelope.</param>
 /// <param name="Bytes">The serialized size of the envelopes, without Akka.Remote and TCP framing.</param>
-public readonly record struct LinkUse(string From, string To, long Messages, long Bytes);
+internal readonly record struct LinkUse(string From, string To, long Messages, long Bytes);
 
 /// <summary>The measurements of one run.</summary>
-public sealed record LoadReport
+internal sealed record LoadReport
 {
     /// <summary>The protocol, or a system for comparison such as <c>echo</c> or <c>etcd</c>.</summary>
     public required string Algorithm { get; init; }

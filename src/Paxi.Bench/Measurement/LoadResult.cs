@@ -1,7 +1,7 @@
 namespace Paxi.Bench.Loads;
 
 /// <summary>How an operation ended, as the client saw it.</summary>
-public enum LoadOutcome : byte
+internal enum LoadOutcome : byte
 {
     /// <summary>The operation succeeded, and its latency is recorded.</summary>
     Done,
@@ -16,7 +16,7 @@ public enum LoadOutcome : byte
 /// <param name="Value">The value read, or the value that a write replaced; null if absent or not reported.</param>
 /// <param name="Error">Why the operation did not succeed, in one line.</param>
 /// <param name="Parts">The result of each part of a transaction; null for other operations.</param>
-public readonly record struct LoadResult(LoadOutcome Outcome, ReadOnlyMemory<byte>? Value, string? Error, ReadOnlyMemory<byte>?[]? Parts = null)
+internal readonly record struct LoadResult(LoadOutcome Outcome, ReadOnlyMemory<byte>? Value, string? Error, ReadOnlyMemory<byte>?[]? Parts = null)
 {
     public static LoadResult DoneTransaction(ReadOnlyMemory<byte>?[] parts) => new(LoadOutcome.Done, null, null, parts);
 

@@ -7,10 +7,10 @@ namespace Paxi.Bench.Measurement;
 /// <param name="Processor">User and system time.</param>
 /// <param name="Busiest">The CPU time of the busiest thread, which is a bottleneck if near the wall time.</param>
 /// <param name="ResidentBytes">The resident memory at the end of the interval.</param>
-public sealed record ProcessUse(string Name, TimeSpan Processor, TimeSpan Busiest, long ResidentBytes);
+internal sealed record ProcessUse(string Name, TimeSpan Processor, TimeSpan Busiest, long ResidentBytes);
 
 /// <summary>Processor times of processes and of the machine at one moment, from <c>/proc</c>.</summary>
-public sealed class ProcessSample
+internal sealed class ProcessSample
 {
     private readonly IReadOnlyList<(string Name, int Id)> _processes;
     private readonly Dictionary<int, TimeSpan> _totals = [];

@@ -4,7 +4,7 @@ namespace Paxi.Bench.Measurement;
 /// <param name="Seconds">The time from the fault until the throughput recovered; null if it never did.</param>
 /// <param name="Lowest">The lowest throughput of a tick, as a fraction of the baseline; null if that was 0.</param>
 /// <param name="Silence">The longest time without a completed operation, in seconds.</param>
-public readonly record struct Recovery(double? Seconds, double? Lowest, double Silence)
+internal readonly record struct Recovery(double? Seconds, double? Lowest, double Silence)
 {
     /// <summary>The fraction of the baseline throughput that counts as recovered.</summary>
     public const double Back = 0.9;

@@ -5,7 +5,7 @@ using Paxi.TestKit.Linearizability;
 namespace Paxi.Bench.Measurement;
 
 /// <summary>Formats a report as text, or as the JSON object that scripts depend on.</summary>
-public static class ReportWriter
+internal static class ReportWriter
 {
     /// <summary>Formats the report as plain text. The program always uses the invariant culture.</summary>
     /// <param name="title">A one-line description of the run.</param>

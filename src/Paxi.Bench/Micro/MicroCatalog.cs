@@ -1,7 +1,7 @@
 namespace Paxi.Bench.Micro;
 
 /// <summary>The microbenchmarks, by the names that <c>paxi-bench micro</c> accepts.</summary>
-public static class MicroCatalog
+internal static class MicroCatalog
 {
     public static IReadOnlyList<(string Name, Type Type, string What)> All { get; } =
     [

@@ -2,14 +2,14 @@ namespace Paxi.Bench.Model;
 
 /// <param name="Rate">Operations per second.</param>
 /// <param name="Latency">The mean latency in milliseconds.</param>
-public readonly record struct CurvePoint(double Rate, double Latency);
+internal readonly record struct CurvePoint(double Rate, double Latency);
 
 /// <summary>Mean latency against throughput: W_q + t_s + D_L + D_Q, where W_q is the M/D/1 queueing delay.</summary>
 /// <param name="Name">The curve's label.</param>
 /// <param name="ServiceTime">t_s: one leader's service time, in milliseconds.</param>
 /// <param name="Network">D_L + D_Q: the load-independent delays to the leader and its quorum, in milliseconds.</param>
 /// <param name="Leaders">The number of leaders, which share the load evenly.</param>
-public sealed record LatencyCurve(string Name, double ServiceTime, double Network, int Leaders = 1)
+internal sealed record LatencyCurve(string Name, double ServiceTime, double Network, int Leaders = 1)
 {
     /// <summary>The rate at which the queue grows without bound.</summary>
     public double Capacity => Leaders * 1000 / ServiceTime;

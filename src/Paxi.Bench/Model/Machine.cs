@@ -6,7 +6,7 @@ namespace Paxi.Bench.Model;
 /// <param name="Incoming">t_i: processor time to receive a message.</param>
 /// <param name="MessageBytes">s_m: the size of a message.</param>
 /// <param name="LinkBitsPerSecond">b: the bandwidth.</param>
-public sealed record Machine(double Outgoing, double Incoming, double MessageBytes, double LinkBitsPerSecond)
+internal sealed record Machine(double Outgoing, double Incoming, double MessageBytes, double LinkBitsPerSecond)
 {
     /// <summary>A small virtual machine.</summary>
     public static Machine T2Small { get; } = new(Outgoing: 0.001, Incoming: 0.025, MessageBytes: 100, LinkBitsPerSecond: 980e6);

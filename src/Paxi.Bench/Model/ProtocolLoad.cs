@@ -7,7 +7,7 @@ namespace Paxi.Bench.Model;
 /// <param name="Leaders">L: the number of leaders.</param>
 /// <param name="Quorum">Q: the quorum size, including the leader.</param>
 /// <param name="Conflict">c: the fraction of commands that need a second round, from 0 to 1.</param>
-public sealed record ProtocolLoad(int Leaders, int Quorum, double Conflict = 0)
+internal sealed record ProtocolLoad(int Leaders, int Quorum, double Conflict = 0)
 {
     /// <summary>L(S): operations that the busiest node does for each command: (1 + c) (Q + L − 2) / L.</summary>
     public double Load => (1 + Conflict) * (Quorum + Leaders - 2) / Leaders;

@@ -5,7 +5,7 @@ namespace Paxi.Bench.Model;
 /// is infinite if ρ ≥ 1, and 0 without arrivals.
 /// </summary>
 /// <remarks>Rates are in requests per second, and times in milliseconds.</remarks>
-public static class Queueing
+internal static class Queueing
 {
     /// <summary>Poisson arrivals and exponential service times: ρ² / (λ (1 − ρ)).</summary>
     public static double MM1(double rate, double serviceTime) => Wait(rate, serviceTime, 2);

@@ -1,7 +1,7 @@
 namespace Paxi.Bench.Model;
 
 /// <summary>D_Q: the network delay until a leader has heard from a quorum, in milliseconds.</summary>
-public static class QuorumDelay
+internal static class QuorumDelay
 {
     /// <summary>The mean round-trip time within a data centre, as Paxi's authors measured it (1,975 pings).</summary>
     public const double LanMean = 0.427;

@@ -9,7 +9,7 @@ namespace Paxi.Bench.Model;
 /// <param name="Incoming">The messages that a leader receives, including those for other leaders' rounds.</param>
 /// <param name="Outgoing">The messages that it serializes.</param>
 /// <param name="OnLink">The messages that cross its network link.</param>
-public sealed record RoundCost(Machine Machine, int Leaders, double Incoming, double Outgoing, double OnLink)
+internal sealed record RoundCost(Machine Machine, int Leaders, double Incoming, double Outgoing, double OnLink)
 {
     /// <summary>t_s: the node's busy time per round that it leads, in milliseconds.</summary>
     public double ServiceTime => (Outgoing * Machine.Outgoing) + (Incoming * Machine.Incoming) + (OnLink * Machine.Transmission);
@@ -23,7 +23,7 @@ public sealed record RoundCost(Machine Machine, int Leaders, double Incoming, do
 }
 
 /// <summary>How the use of the leader's link is counted.</summary>
-public enum LinkCharge
+internal enum LinkCharge
 {
     /// <summary>2N messages per round: N requests or proposals, and N replies.</summary>
     EveryMessage,

@@ -2,7 +2,7 @@ namespace Paxi.Bench.Model;
 
 /// <summary>The cost of a round of each protocol.</summary>
 /// <remarks>For Multi-Paxos, t_s = 2 t_o + N t_i + 2 N s_m / b. The other protocols are counted likewise.</remarks>
-public static class RoundCosts
+internal static class RoundCosts
 {
     /// <summary>The leader receives the request and N − 1 votes, and serializes the proposal and the reply.</summary>
     /// <param name="replicas">N: the number of replicas.</param>

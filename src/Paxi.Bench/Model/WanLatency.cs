@@ -4,7 +4,7 @@ namespace Paxi.Bench.Model;
 /// Models the mean latency at low load with one client per region, in milliseconds. It counts only network delays,
 /// without the client's local hop. The input is a square matrix of round-trip times with 0 on the diagonal.
 /// </summary>
-public sealed class WanLatency
+internal sealed class WanLatency
 {
     private readonly double[][] _trips;
 

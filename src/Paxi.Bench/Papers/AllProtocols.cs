@@ -8,7 +8,7 @@ namespace Paxi.Bench.Papers;
 /// Runs every protocol under the loads of <see cref="Locality"/>, with three replicas per region if it has owners, and
 /// otherwise one. The leader, the master of VPaxos and the broker of WanKeeper are in Ohio.
 /// </summary>
-public static class AllProtocols
+internal static class AllProtocols
 {
     private const string Shifting = "95 %, shifting";
 

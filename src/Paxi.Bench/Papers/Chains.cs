@@ -10,7 +10,7 @@ namespace Paxi.Bench.Papers;
 /// Chain replication in one region. With a processing cost per message, the tail limits a chain's reads, while CRAQ
 /// uses all replicas. Without that cost, a write takes one hop to each further replica, and one back from the tail.
 /// </summary>
-public static class Chains
+internal static class Chains
 {
     private static readonly RegionMatrix s_local = new("lan", ["LAN"], new double[1, 1]);
 

@@ -7,7 +7,7 @@ namespace Paxi.Bench.Papers;
 /// Varies the share of operations on one hot key that Ohio owns. Those operations are forwarded to Ohio and commit
 /// there, so latency rises in the other regions and hardly changes in Ohio.
 /// </summary>
-public static class Conflicts
+internal static class Conflicts
 {
     private const int KeysEach = 50;
 

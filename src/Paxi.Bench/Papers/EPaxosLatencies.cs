@@ -8,7 +8,7 @@ namespace Paxi.Bench.Papers;
 /// Without conflicts, an EPaxos command takes one round trip to the farthest replica of the nearest fast quorum. With
 /// skewed keys most commands still do, and the others wait for a second round and for their dependencies.
 /// </summary>
-public static class EPaxosLatencies
+internal static class EPaxosLatencies
 {
     /// <summary>Dependency pruning bounds the execution latency to about this many round trips.</summary>
     private const int PrunedTrips = 3;

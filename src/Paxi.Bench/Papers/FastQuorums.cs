@@ -9,7 +9,7 @@ namespace Paxi.Bench.Papers;
 /// matrix. A region that proposes alone waits for the farthest member of its fast quorum. When all propose, each waits
 /// for a round trip to the coordinator and for the coordinator's majority.
 /// </summary>
-public static class FastQuorums
+internal static class FastQuorums
 {
     private const int Majority = 3;
 

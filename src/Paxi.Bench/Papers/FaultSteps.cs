@@ -7,7 +7,7 @@ namespace Paxi.Bench.Papers;
 /// Measures the commit latency in Virginia during faults, with nine replicas in California, Ohio and Virginia.
 /// Operations stall only until a failure is detected.
 /// </summary>
-public static class FaultSteps
+internal static class FaultSteps
 {
     private const string Source = $"{PaperSources.WPaxos}, fig. 15";
     private const int KeysEach = 20;

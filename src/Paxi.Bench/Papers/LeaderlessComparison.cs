@@ -8,7 +8,7 @@ namespace Paxi.Bench.Papers;
 /// The loads of <see cref="Conflicts"/> and <see cref="Locality"/> on EPaxos with five replicas, as the WPaxos paper
 /// compares them. Most rows check which of two protocols is faster, using the other's result as the expected value.
 /// </summary>
-public static class LeaderlessComparison
+internal static class LeaderlessComparison
 {
     private static readonly RegionMatrix s_matrix = RegionMatrix.Composite;
     private static readonly string[] s_series = ["wpaxos, fz = 0", "wpaxos, fz = 1", "epaxos", "hpaxos"];

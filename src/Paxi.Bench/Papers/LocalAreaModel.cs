@@ -12,7 +12,7 @@ namespace Paxi.Bench.Papers;
 /// latency rises with load as in an M/D/1 queue. The authors' scripts charge the network card once per broadcast, so
 /// its time is included in the receive and send costs (t_i and t_o) here.
 /// </summary>
-public static class LocalAreaModel
+internal static class LocalAreaModel
 {
     private const string Source = PaperSources.Own;
     private const int Nodes = 9;

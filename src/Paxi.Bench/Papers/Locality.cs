@@ -9,7 +9,7 @@ namespace Paxi.Bench.Papers;
 /// Measures WPaxos with each region's keys normally distributed around its own mean: with adaptive stealing, with
 /// immediate stealing, and while the means move.
 /// </summary>
-public static class Locality
+internal static class Locality
 {
     /// <summary>An operation that is faster than this did not leave its region.</summary>
     private const double LocalMilliseconds = 3;

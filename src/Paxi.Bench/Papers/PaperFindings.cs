@@ -3,7 +3,7 @@ namespace Paxi.Bench.Papers;
 /// <summary>The results of one section.</summary>
 /// <param name="Rows">The measurements, each with its expected value.</param>
 /// <param name="Curves">Additional curves for the charts.</param>
-public sealed record PaperFindings(IReadOnlyList<PaperRow> Rows, params IReadOnlyList<PaperCurve> Curves)
+internal sealed record PaperFindings(IReadOnlyList<PaperRow> Rows, params IReadOnlyList<PaperCurve> Curves)
 {
     /// <summary>Drawn before the other charts; null when there is none.</summary>
     public PaperTable? Table { get; init; }
@@ -11,7 +11,7 @@ public sealed record PaperFindings(IReadOnlyList<PaperRow> Rows, params IReadOnl
 
 /// <summary>A chart of rows and curves.</summary>
 /// <param name="Title">The title in the form "Y over X", with units. It also labels the axes.</param>
-public sealed record PaperChart(string Title)
+internal sealed record PaperChart(string Title)
 {
     /// <summary>Whether the y axis is logarithmic.</summary>
     public bool IsLogarithmic { get; init; }
@@ -29,7 +29,7 @@ public sealed record PaperChart(string Title)
 /// <summary>The position of a row in a chart.</summary>
 /// <param name="Series">The name of the row's line; empty if the chart has only one.</param>
 /// <param name="X">The x value, or the zero-based column if <see cref="Name"/> is set.</param>
-public sealed record PaperPlace(PaperChart Chart, string Series, double X)
+internal sealed record PaperPlace(PaperChart Chart, string Series, double X)
 {
     /// <summary>The category at <see cref="X"/> on a non-numeric axis. No line joins such points.</summary>
     public string Name { get; init; } = "";
@@ -39,4 +39,4 @@ public sealed record PaperPlace(PaperChart Chart, string Series, double X)
 /// <param name="Series">Rows and curves with the same series name share a colour.</param>
 /// <param name="Points">The points, in the units of the axes. A non-finite value leaves a gap.</param>
 /// <param name="IsExpected">Whether the curve shows expected instead of measured values.</param>
-public sealed record PaperCurve(PaperChart Chart, string Series, IReadOnlyList<(double X, double Y)> Points, bool IsExpected = false);
+internal sealed record PaperCurve(PaperChart Chart, string Series, IReadOnlyList<(double X, double Y)> Points, bool IsExpected = false);

@@ -1,7 +1,7 @@
 namespace Paxi.Bench.Papers;
 
 /// <summary>The required relation between a measurement and its expected value.</summary>
-public enum PaperRelation : byte
+internal enum PaperRelation : byte
 {
     /// <summary>Equal within the tolerance.</summary>
     Equal,
@@ -18,7 +18,7 @@ public enum PaperRelation : byte
 /// <param name="What">A description of the measurement.</param>
 /// <param name="Unit">The unit of both values and the tolerance, such as ms, /s or ratio.</param>
 /// <param name="Tolerance">The allowed absolute difference.</param>
-public sealed record PaperRow(
+internal sealed record PaperRow(
     string Source, string What, string Unit, double Expected, double Measured, double Tolerance, PaperRelation Relation = PaperRelation.Equal)
 {
     /// <summary>The row's position in a chart; null if it is not drawn.</summary>
@@ -49,11 +49,11 @@ public sealed record PaperRow(
 /// <param name="IsQuick">
 /// Uses fewer clients and shorter runs, for tests. Tolerances widen only by the larger sampling error.
 /// </param>
-public sealed record PaperScale(bool IsQuick, ulong Seed = 1)
+internal sealed record PaperScale(bool IsQuick, ulong Seed = 1)
 {
     public T Choose<T>(T quick, T full) => IsQuick ? quick : full;
 }
 
 /// <summary>A group of related experiments.</summary>
 /// <param name="Name">The name for <c>--only</c>.</param>
-public sealed record PaperSection(string Name, string Title, Func<PaperScale, CancellationToken, PaperFindings> Run);
+internal sealed record PaperSection(string Name, string Title, Func<PaperScale, CancellationToken, PaperFindings> Run);

@@ -1,7 +1,7 @@
 namespace Paxi.Bench.Papers;
 
 /// <summary>All sections, in the order in which they are printed.</summary>
-public static class PaperSections
+internal static class PaperSections
 {
     public static IReadOnlyList<PaperSection> All { get; } =
     [

@@ -8,7 +8,7 @@ namespace Paxi.Bench.Papers;
 /// <summary>A table of latencies, drawn as a heat map in which longer latencies are darker.</summary>
 /// <param name="Blocks">The headings of the column groups. Each group has all <paramref name="Columns"/>.</param>
 /// <param name="Lines">The rows, each with a value in ms for every column of every group.</param>
-public sealed record PaperTable(
+internal sealed record PaperTable(
     string Title, IReadOnlyList<string> Blocks, IReadOnlyList<string> Columns, IReadOnlyList<(string Name, IReadOnlyList<double> Values)> Lines)
 {
     private const double Gap = 0.4;

@@ -1,7 +1,7 @@
 namespace Paxi.Bench.Papers;
 
 /// <summary>Where the expected value of a row comes from.</summary>
-public enum PaperKind : byte
+internal enum PaperKind : byte
 {
     /// <summary>A formula, applied to the round trips and message costs that the simulator is given.</summary>
     Model,
@@ -14,7 +14,7 @@ public enum PaperKind : byte
 }
 
 /// <summary>The result of comparing a measurement with its expected value.</summary>
-public enum PaperVerdict : byte
+internal enum PaperVerdict : byte
 {
     /// <summary>Within the tolerance, and no difference is on record.</summary>
     Agrees,
@@ -32,7 +32,7 @@ public enum PaperVerdict : byte
 /// The measurement on record, in the unit of the row; null when there is none for the seed of this run.
 /// </param>
 /// <param name="Drift">How far the measurement may move from the recorded one, as a fraction of that.</param>
-public sealed record PaperDifference(string Reason, double? Recorded, double Drift)
+internal sealed record PaperDifference(string Reason, double? Recorded, double Drift)
 {
     internal PaperVerdict VerdictOf(PaperRow row)
     {

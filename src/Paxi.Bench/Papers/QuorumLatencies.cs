@@ -9,7 +9,7 @@ namespace Paxi.Bench.Papers;
 /// from the composite matrix and the flexible grid: phase 2 reaches the fz-th nearest region, and phase 1 reaches all
 /// but the fz farthest.
 /// </summary>
-public static class QuorumLatencies
+internal static class QuorumLatencies
 {
     /// <summary>The expected delays in ms, by fz and then by region of <see cref="RegionMatrix.Composite"/>.</summary>
     public static readonly IReadOnlyList<IReadOnlyList<double>> Phase2 = Of(3, static (trips, region, fz) => QuorumDelay.WPaxosPhase2(trips, region, fz, lan: 0));

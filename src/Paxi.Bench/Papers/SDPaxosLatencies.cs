@@ -9,7 +9,7 @@ namespace Paxi.Bench.Papers;
 /// result after one round trip to the nearest majority that includes the sequencer. With five replicas, a write that
 /// closely follows another region's may have to wait for a third replica's vote.
 /// </summary>
-public static class SDPaxosLatencies
+internal static class SDPaxosLatencies
 {
     private const string Source = $"{PaperSources.SDPaxos}, table 1";
     private const int Sequencer = 0;

@@ -9,7 +9,7 @@ namespace Paxi.Bench.Papers;
 /// Checks the mean latency of five equally loaded regions against the Paxi paper's model and matrix. A single leader
 /// costs the round trips to it and to its quorum (D_L + D_Q), and WPaxos costs only the forwarding.
 /// </summary>
-public static class WanAverages
+internal static class WanAverages
 {
     private const int KeysEach = 100;
     private const double Locality = 0.7;

@@ -5,7 +5,7 @@ using Paxi.Bench.Runs;
 namespace Paxi.Bench.Reports;
 
 /// <summary>Writes the HTML report of one run (headline numbers, charts, full results) and its images.</summary>
-public static class ReportPage
+internal static class ReportPage
 {
     /// <summary>The file beside the report that shows an anomaly.</summary>
     internal const string AnomalyName = "anomaly.html";

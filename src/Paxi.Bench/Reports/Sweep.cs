@@ -7,14 +7,14 @@ namespace Paxi.Bench.Reports;
 /// <param name="Value">The parameter's value as given (<c>64</c>, <c>uniform</c>), or a comparison's round.</param>
 /// <param name="Invalid">Why the run is invalid; null if it is valid.</param>
 /// <param name="Folder">The run's folder relative to the sweep's, with <c>/</c> as the separator; or null.</param>
-public sealed record SweepPoint(string Value, LoadReport Report, string? Invalid = null, string? Folder = null);
+internal sealed record SweepPoint(string Value, LoadReport Report, string? Invalid = null, string? Folder = null);
 
 /// <param name="Name">The label of the line, such as the protocol.</param>
 /// <param name="Points">In the order of the values. Charts draw the median run of a repeated value.</param>
-public sealed record SweepSeries(string Name, IReadOnlyList<SweepPoint> Points);
+internal sealed record SweepSeries(string Name, IReadOnlyList<SweepPoint> Points);
 
 /// <summary>The results of a sweep or a comparison.</summary>
-public sealed record SweepResult
+internal sealed record SweepResult
 {
     /// <summary>A one-line description of the runs.</summary>
     public required string Title { get; init; }

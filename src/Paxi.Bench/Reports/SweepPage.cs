@@ -5,7 +5,7 @@ using Paxi.TestKit.Linearizability;
 namespace Paxi.Bench.Reports;
 
 /// <summary>Writes the HTML report of a sweep or a comparison, with charts and a table of all runs.</summary>
-public static class SweepPage
+internal static class SweepPage
 {
     /// <summary>Writes <see cref="ReportPage.FileName"/> and <c>charts/*.png</c>.</summary>
     /// <param name="folder">The sweep's folder, which is created if necessary.</param>

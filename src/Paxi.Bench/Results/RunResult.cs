@@ -4,7 +4,7 @@ using Paxi.Bench.Measurement;
 namespace Paxi.Bench.Runs;
 
 /// <summary>All results of a run, for its folder and report. Times are seconds since the measurement began.</summary>
-public sealed record RunResult
+internal sealed record RunResult
 {
     /// <summary>A one-line description of the run.</summary>
     public required string Title { get; init; }
@@ -45,7 +45,7 @@ public sealed record RunResult
 /// <param name="Zone">The zone's number, starting at 1.</param>
 /// <param name="Name">The region's name, or its number if it has none.</param>
 /// <param name="Latencies">In nanoseconds.</param>
-public sealed record ZoneLatency(int Zone, string Name, LongHistogram Latencies)
+internal sealed record ZoneLatency(int Zone, string Name, LongHistogram Latencies)
 {
     /// <summary>The open-loop arrivals that were dropped because all clients of the zone were busy.</summary>
     internal long Missed { get; init; }
@@ -56,8 +56,8 @@ public sealed record ZoneLatency(int Zone, string Name, LongHistogram Latencies)
 /// <param name="Recovery">Seconds until the throughput recovered; null if it never did or was not measured.</param>
 /// <param name="Lowest">The lowest 100 ms throughput, relative to that before the fault; null if not measured.</param>
 /// <param name="Silence">The longest time without a completed operation, in seconds; null if not measured.</param>
-public sealed record FaultMark(double From, double? To, string Text, double? Recovery = null, double? Lowest = null, double? Silence = null);
+internal sealed record FaultMark(double From, double? To, string Text, double? Recovery = null, double? Lowest = null, double? Silence = null);
 
 /// <param name="Zone">The zone's number, starting at 1.</param>
 /// <param name="Objects">The number of objects that the zone's replicas own.</param>
-public readonly record struct OwnershipSample(double At, int Zone, long Objects);
+internal readonly record struct OwnershipSample(double At, int Zone, long Objects);

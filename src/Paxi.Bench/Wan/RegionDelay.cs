@@ -43,4 +43,4 @@ internal sealed record RegionDelay : DelayDistribution
 /// <param name="LocalRoundTrip">The mean round-trip time between two machines of one region.</param>
 /// <param name="LocalSigma">Its standard deviation.</param>
 /// <param name="RemoteSigma">The standard deviation between regions.</param>
-public sealed record WanDistances(double LocalRoundTrip = 0.427, double LocalSigma = 0.0476, double RemoteSigma = 0);
+internal sealed record WanDistances(double LocalRoundTrip = 0.427, double LocalSigma = 0.0476, double RemoteSigma = 0);

@@ -7,7 +7,7 @@ using BuiltIn = Paxi.Node.Configuration.Regions;
 namespace Paxi.Bench.Wan;
 
 /// <summary>Regions and the round trips between them, in milliseconds; symmetric, zero on the diagonal.</summary>
-public sealed class RegionMatrix
+internal sealed class RegionMatrix
 {
     /// <summary>The maximum number of regions. Each region is one zone, numbered from 1.</summary>
     public const int MaxRegions = 16;

@@ -14,7 +14,7 @@ namespace Paxi.Bench.Wan;
 /// The same settings give the same run. The simulator checks its invariants at every step, and a violation ends the
 /// run.
 /// </summary>
-public sealed class WanExperiment : IDisposable
+internal sealed class WanExperiment : IDisposable
 {
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(60);

@@ -10,7 +10,7 @@ namespace Paxi.Bench.Wan;
 /// <param name="Messages">Messages between replicas, and with clients, in the measured time.</param>
 /// <param name="Bytes">The total size of those messages.</param>
 /// <param name="TraceHash">A hash of all simulated events. Identical runs have the same hash.</param>
-public sealed record WanResult(
+internal sealed record WanResult(
     WanSettings Settings, RunResult Run, WanSamples Samples, IReadOnlyDictionary<string, long> Counters, long Messages, long Bytes, string TraceHash)
 {
     /// <summary>The operations of all clients; null if linearizability was not checked.</summary>

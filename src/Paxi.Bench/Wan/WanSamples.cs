@@ -7,7 +7,7 @@ namespace Paxi.Bench.Wan;
 /// <param name="Region">The zero-based region of the client.</param>
 /// <param name="Start">Ticks of 100 ns since the measured time began; below 0 in the warm-up.</param>
 /// <param name="Latency">The latency in ticks of 100 ns.</param>
-public readonly record struct WanSample(int Region, long Start, long Latency, WanOutcome Outcome, string Key)
+internal readonly record struct WanSample(int Region, long Start, long Latency, WanOutcome Outcome, string Key)
 {
     internal WanOperation Operation { get; init; }
 
@@ -16,7 +16,7 @@ public readonly record struct WanSample(int Region, long Start, long Latency, Wa
     public double Milliseconds => (double)Latency / TimeSpan.TicksPerMillisecond;
 }
 
-public enum WanOutcome : byte
+internal enum WanOutcome : byte
 {
     Done,
     Failed,
@@ -28,7 +28,7 @@ public enum WanOutcome : byte
 /// measurement, and latency covers those that start during it.
 /// </summary>
 /// <param name="length">The duration of the measurement.</param>
-public sealed class WanSamples(TimeSpan length)
+internal sealed class WanSamples(TimeSpan length)
 {
     /// <summary>A run fails beyond this many operations, because all samples are kept in memory.</summary>
     public const int MaxSamples = 20_000_000;

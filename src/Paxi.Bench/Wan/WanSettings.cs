@@ -5,7 +5,7 @@ using Paxi.TestKit.World;
 namespace Paxi.Bench.Wan;
 
 /// <summary>A WAN experiment in virtual time.</summary>
-public sealed record WanSettings
+internal sealed record WanSettings
 {
     /// <summary>The limit on clients in all regions, which keeps the simulator's table of links small.</summary>
     public const int MaxClients = 2_000;
@@ -98,13 +98,13 @@ public sealed record WanSettings
 /// <param name="From">The first key's number.</param>
 /// <param name="Count">The number of keys.</param>
 /// <param name="Node">The node number of the replica to write through; null for all of the region in turn.</param>
-public sealed record WanPreload(int Region, int From, int Count, int? Node = null);
+internal sealed record WanPreload(int Region, int From, int Count, int? Node = null);
 
 /// <summary>A fault in a simulated cluster.</summary>
 /// <param name="At">The start time, relative to the beginning of the measurement.</param>
 /// <param name="Until">When <paramref name="Undo"/> is called; null: never.</param>
 /// <param name="Text">The description for reports.</param>
-public sealed record WanFault(TimeSpan At, TimeSpan? Until, string Text, Action<SimulatedCluster> Do, Action<SimulatedCluster>? Undo = null)
+internal sealed record WanFault(TimeSpan At, TimeSpan? Until, string Text, Action<SimulatedCluster> Do, Action<SimulatedCluster>? Undo = null)
 {
     /// <summary>Crashes these replicas, and restarts them from their disks when the fault ends.</summary>
     public static WanFault Crash(TimeSpan at, TimeSpan? until, params IReadOnlyList<string> replicas) => new(

@@ -7,13 +7,13 @@ namespace Paxi.Bench.Wan;
 /// <summary>One component of a region's workload.</summary>
 /// <param name="Weight">Its frequency relative to the region's other components.</param>
 /// <param name="Settings">Its keys and operations.</param>
-public sealed record WanPart(double Weight, WorkloadSettings Settings);
+internal sealed record WanPart(double Weight, WorkloadSettings Settings);
 
 /// <summary>
 /// A weighted mixture of workloads for each region, so that a region can have its own keys, keys around its own mean,
 /// and shared keys. The components of one region share no keys, unless they are equal.
 /// </summary>
-public sealed class WanWorkload
+internal sealed class WanWorkload
 {
     private readonly ImmutableArray<ImmutableArray<WanPart>> _regions;
 

@@ -4,7 +4,7 @@ namespace Paxi.Bench.Workloads;
 /// Chooses the key of an operation, by one of the original Paxi's six distributions or YCSB's "latest". One thread-safe
 /// instance serves all clients, which pass in their own random generator and counter.
 /// </summary>
-public abstract class KeyDistribution
+internal abstract class KeyDistribution
 {
     /// <summary>The original Paxi's spelling of "zipfian".</summary>
     public const string PaxiZipf = "zipfan";

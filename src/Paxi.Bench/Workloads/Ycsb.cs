@@ -5,7 +5,7 @@ namespace Paxi.Bench.Workloads;
 /// bytes. There are two differences. The hot keys are the first ones instead of scattered, which no protocol here can
 /// detect. The scan of workload E is a transaction that reads up to 100 consecutive keys.
 /// </summary>
-public static class Ycsb
+internal static class Ycsb
 {
     private const double Constant = 0.99;
     private const int RecordBytes = 1000;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Clients;
@@ -108,7 +107,6 @@ public partial interface IPaxiClient
     /// The protocol keeps no siblings, or no replica accepts the read.
     /// </exception>
     /// <exception cref="PaxiUnknownOutcomeException">No answer came in time.</exception>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     Task<Siblings> GetSiblingsAsync(string key, CancellationToken cancellation = default);
 
     /// <summary>
@@ -124,18 +122,15 @@ public partial interface IPaxiClient
     /// <exception cref="PaxiUnknownOutcomeException">
     /// The write may or may not have taken effect, or may take effect later.
     /// </exception>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     Task SetAfterAsync(
         string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellation = default);
 
     /// <inheritdoc cref="SetAfterAsync(string, ReadOnlyMemory{byte}, string, CancellationToken)"/>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     Task SetAfterAsync(string key, string value, string context, CancellationToken cancellation = default);
 
     /// <summary>
     /// Only for <c>dynamo</c>: deletes the siblings that an earlier read returned. Other siblings remain.
     /// </summary>
     /// <inheritdoc cref="SetAfterAsync(string, ReadOnlyMemory{byte}, string, CancellationToken)" path="/exception"/>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     Task DeleteAfterAsync(string key, string context, CancellationToken cancellation = default);
 }

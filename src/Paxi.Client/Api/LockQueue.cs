@@ -15,7 +15,7 @@ namespace Paxi.Actors.Store;
 /// <summary>
 /// Locks for a server whose callers provide their own leases. Applications should call <c>AcquireLockAsync</c> instead.
 /// </summary>
-public static class LockQueue
+internal static class LockQueue
 {
     private static readonly TimeSpan CancellationDelay = TimeSpan.FromSeconds(5);
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Clients;
@@ -7,23 +6,19 @@ namespace Paxi.Actors.Clients;
 public sealed partial class PaxiClient
 {
     /// <inheritdoc/>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     public async Task<Siblings> GetSiblingsAsync(string key, CancellationToken cancellation = default) =>
         (await DoAsync(new GetSiblings(key), cancellation).ConfigureAwait(false)).Siblings!;
 
     /// <inheritdoc/>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     public Task SetAfterAsync(
         string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellation = default) =>
         DoAsync(new SetAfter(key, value, context), cancellation);
 
     /// <inheritdoc/>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     public Task SetAfterAsync(string key, string value, string context, CancellationToken cancellation = default) =>
         SetAfterAsync(key, CommandValues.Of(value), context, cancellation);
 
     /// <inheritdoc/>
-    [EditorBrowsable(EditorBrowsableState.Advanced)]
     public Task DeleteAfterAsync(string key, string context, CancellationToken cancellation = default) =>
         DoAsync(new DeleteAfter(key, context), cancellation);
 }

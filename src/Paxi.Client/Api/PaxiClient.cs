@@ -96,7 +96,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     /// <param name="settings">The replicas to contact, and the timeouts.</param>
     /// <param name="transport">The transport to the replicas.</param>
     /// <param name="name">The name of the client actor. It must be unique in the system.</param>
-    public static PaxiClient Start(
+    internal static PaxiClient Start(
         ActorSystem system, ClientSettings settings, IClientTransport transport, string name = "paxi-client") =>
         new(StartActor(system, settings, transport, name), isLive: true, null);
 

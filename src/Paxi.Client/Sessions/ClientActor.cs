@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
@@ -52,8 +51,7 @@ namespace Paxi.Actors.Clients;
 /// <see cref="Reply"/>. A single command is sent at once. Under load, commands wait a few milliseconds at most to be
 /// batched.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClientActor : UntypedActor, IWithTimers
+internal sealed class ClientActor : UntypedActor, IWithTimers
 {
     /// <summary>
     /// The maximum total size of queued and outstanding commands, in bytes. Further commands fail as overloaded.

@@ -12,7 +12,7 @@ namespace Paxi.Actors.Clients;
 /// Records a span and a duration for each command of a <see cref="PaxiClient"/>, following OpenTelemetry's conventions
 /// for database clients. Keys and values are never recorded. Without a listener the cost is two comparisons.
 /// </summary>
-public static class ClientTelemetry
+internal static class ClientTelemetry
 {
     /// <summary>The name of the activity source and the meter, for <c>AddSource</c> and <c>AddMeter</c>.</summary>
     public const string Name = "Paxi.Client";

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.Clients;
 
 /// <summary>
@@ -9,7 +7,6 @@ namespace Paxi.Actors.Clients;
 /// C# converts a null array to an empty <see cref="ReadOnlyMemory{T}"/>. A parameter of type <c>byte[]</c> would
 /// prevent that, but would reject the argument <c>new(bytes)</c>. This type has the constructors for such calls.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct ExpectedBytes
 {
     private readonly ReadOnlyMemory<byte> _value;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
@@ -9,8 +8,7 @@ using Paxi.Core.Commands;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>Encodes the commands of the key-value store and decodes their results.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KeyValueCodec
+internal static class KeyValueCodec
 {
     /// <summary>Stands for the previous value in the result of a write when the protocol does not know it.</summary>
     internal const byte NotKnown = 2;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Store;
@@ -7,8 +6,7 @@ using Paxi.Core.Commands;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>Formats encoded commands of the key-value store for people, for example <c>set k "v"</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KeyValueText
+internal static class KeyValueText
 {
     private const int MaxShownLength = 40;
 

@@ -57,7 +57,7 @@ public sealed record RetentionResult(
 /// The store continues from this revision, or from just above its own. At most 2^58, and below 2^53 if JavaScript reads
 /// revisions or fencing tokens.
 /// </param>
-public sealed record BumpRevision(long Revision) : StoreCommand
+internal sealed record BumpRevision(long Revision) : StoreCommand
 {
     /// <summary>Whether all leases expire, which deletes their keys and so releases all locks.</summary>
     public bool ExpiresLeases { get; init; }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
@@ -15,8 +14,7 @@ namespace Paxi.Actors.StateMachines;
 /// result := of a read: context, then for each sibling what the command finds there, each after its length
 /// </code>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SiblingsCodec
+internal static class SiblingsCodec
 {
     /// <summary>The maximum length of a context, in characters.</summary>
     public const int MaxContextLength = 8_000;

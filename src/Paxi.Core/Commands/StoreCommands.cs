@@ -166,7 +166,7 @@ public sealed record Compact(long Revision) : StoreCommand
 /// <param name="FromRevision">
 /// The first revision to read. With 0 the result has no changes and only reports the next revision.
 /// </param>
-public sealed record ReadChanges(IReadOnlyList<KeyRange> Ranges, long FromRevision) : StoreCommand
+internal sealed record ReadChanges(IReadOnlyList<KeyRange> Ranges, long FromRevision) : StoreCommand
 {
     /// <summary>
     /// How many changes of that revision, in any key, to skip. Pass <see cref="ChangesResult.NextIndex"/> of the

@@ -74,7 +74,7 @@ public sealed record ConditionalResult(bool Succeeded, IReadOnlyList<StoreResult
 /// <param name="NextIndex">
 /// Where to continue within that revision. It is 0 unless one revision has more changes than fit in a page.
 /// </param>
-public sealed record ChangesResult(IReadOnlyList<KeyChange> Changes, long NextRevision, int NextIndex) : StoreResult;
+internal sealed record ChangesResult(IReadOnlyList<KeyChange> Changes, long NextRevision, int NextIndex) : StoreResult;
 
 /// <summary>The result of <see cref="GrantLease"/> and <see cref="GetLease"/>.</summary>
 /// <param name="TimeToLive">The time to live that was granted.</param>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Globalization;
 using Paxi.Actors.Wire;
 
@@ -10,8 +9,7 @@ namespace Paxi.Actors.Epochs;
 /// replica with the same replica ID and another disk. The first epoch establishes the identity, and all later epochs
 /// carry it on. Immutable and compared by content.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DeploymentIdentity
+internal sealed record DeploymentIdentity
 {
     private const int MinJournalBytes = 12;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Globalization;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
@@ -14,8 +13,7 @@ namespace Paxi.Actors.Epochs;
 public sealed record Epoch
 {
     /// <summary>The highest <see cref="Level"/> that releases 0.5.0 to 0.8.0 support.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const int NewestLevel = 5;
+    internal const int NewestLevel = 5;
 
     /// <summary>The highest <see cref="Level"/> that this release supports.</summary>
     internal const int HighestLevel = 7;
@@ -56,7 +54,7 @@ public sealed record Epoch
     /// <summary>
     /// The cluster ID and the journal IDs of the members. Null while a voter runs a release without these IDs.
     /// </summary>
-    public DeploymentIdentity? Identity { get; init; }
+    internal DeploymentIdentity? Identity { get; init; }
 
     /// <summary>
     /// The in-sync replica set, or null if all voters take part in the protocol. Only an epoch with an identity has
@@ -68,28 +66,24 @@ public sealed record Epoch
     /// The quorums by key prefix, which replace those of the configuration; null if there are none. In a joint epoch
     /// this is the new placement.
     /// </summary>
-    public Placement? Placement { get; init; }
+    internal Placement? Placement { get; init; }
 
     /// <summary>The old placement in a joint epoch. Otherwise null.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Placement? PlacementBefore { get; init; }
+    internal Placement? PlacementBefore { get; init; }
 
     /// <summary>
     /// Whether this epoch and all later ones have a placement. Releases up to 0.3.0 can enter none of them.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool HasPlacement => Placement is not null && (!IsJoint || PlacementBefore is not null);
+    internal bool HasPlacement => Placement is not null && (!IsJoint || PlacementBefore is not null);
 
     /// <summary>Records the erasures of keys, and the revisions and tokens that must not be reused.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public KeyGeneration Generation { get; init; } = KeyGeneration.First;
+    internal KeyGeneration Generation { get; init; } = KeyGeneration.First;
 
     /// <summary>
     /// The formats that the protocol may use because every voter supports them. It is 0 or at least 5, and never falls.
     /// It is 0 in a protocol without placement rules. Each new format takes the next value, which is stored in a byte.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int Level { get; init; }
+    internal int Level { get; init; }
 
     /// <summary>
     /// Whether a membership change is in progress, so that a quorum needs both the old and the new voters.
@@ -133,7 +127,7 @@ public sealed record Epoch
 
     /// <summary>The next epoch, with the same voters and a new cluster ID or new journal IDs.</summary>
     /// <exception cref="InvalidOperationException">This epoch is joint.</exception>
-    public Epoch ToIdentified(DeploymentIdentity identity) =>
+    internal Epoch ToIdentified(DeploymentIdentity identity) =>
         IsJoint
             ? throw new InvalidOperationException($"epoch {Number} is joint")
             : Next(Voters) with { Identity = identity };
@@ -177,8 +171,7 @@ public sealed record Epoch
 
     /// <summary>The quorums of each key. They ignore an in-sync replica set.</summary>
     /// <inheritdoc cref="Quorums"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public KeyQuorums KeyQuorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) => new(this, of);
+    internal KeyQuorums KeyQuorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) => new(this, of);
 
     public bool Equals(Epoch? other) =>
         other is not null && Number == other.Number && Voters.SequenceEqual(other.Voters)

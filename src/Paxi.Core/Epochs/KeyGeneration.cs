@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Wire;
 using Paxi.Core.Epochs;
 
@@ -9,8 +8,7 @@ namespace Paxi.Actors.Epochs;
 /// <see cref="ZoneLoss"/>. It keeps floors, so that the revisions and fencing tokens of those keys are not reused. Only
 /// an epoch with a <see cref="Placement"/> or a level can be past the first generation.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record KeyGeneration
+internal sealed record KeyGeneration
 {
     /// <summary>The generation of a new cluster.</summary>
     public static KeyGeneration First { get; } = new();
@@ -25,7 +23,6 @@ public sealed record KeyGeneration
     /// The sweep that <see cref="SweptEpoch"/> committed. It must be 0 while <see cref="Epoch.Level"/> is 0, because
     /// such an epoch does not store it. Its highest bit says that this sweep or an earlier one has retired sessions.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public ulong SweepId { get; init; }
 
     /// <summary>The revisions of a new key are above this one.</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Text;
 using Paxi.Actors.Quorums;
 using Paxi.Core.Quorums;
@@ -10,8 +9,7 @@ namespace Paxi.Actors.Epochs;
 /// The keys that share a placement rule, with their quorums. In a joint epoch, they share both the old and the new
 /// rule. The indexes of all its quorum systems are those of the epoch's members.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class KeyGroup
+internal sealed class KeyGroup
 {
     /// <param name="old">The same instance as <paramref name="new"/>, unless the epoch is joint.</param>
     internal KeyGroup(int index, string prefix, ImmutableArray<ReplicaId> members, QuorumSystem old, QuorumSystem @new)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -10,8 +9,7 @@ namespace Paxi.Actors.Epochs;
 /// The quorums of every key in one epoch. Each key is a separate Paxos instance, so only the quorums of the same key
 /// must intersect. Without a <see cref="Placement"/>, all keys are in one group.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class KeyQuorums
+internal sealed class KeyQuorums
 {
     /// <summary>All keys have these quorums.</summary>
     internal KeyQuorums(QuorumSystem quorums) => Groups = [new KeyGroup(0, "", quorums.Members, quorums, quorums)];

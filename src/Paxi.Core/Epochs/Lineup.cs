@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 
@@ -10,7 +9,6 @@ namespace Paxi.Actors.Epochs;
 /// for a decision (<c>IProtocol.LeavesOutAfter</c>). The other voters vote only on epochs. Immutable and compared by
 /// content.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Lineup
 {
     /// <param name="members">The members, in order.</param>

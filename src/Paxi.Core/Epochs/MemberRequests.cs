@@ -5,7 +5,7 @@ namespace Paxi.Actors.Epochs;
 /// <summary>Requests a membership change. The sender gets a <see cref="ChangeEnded"/>.</summary>
 /// <param name="Add">The replicas to add as voters.</param>
 /// <param name="Remove">The voters to remove.</param>
-public sealed record ChangeMembers(IReadOnlyList<ReplicaId> Add, IReadOnlyList<ReplicaId> Remove) : IColdMessage;
+internal sealed record ChangeMembers(IReadOnlyList<ReplicaId> Add, IReadOnlyList<ReplicaId> Remove) : IColdMessage;
 
 /// <summary>How a <see cref="ChangeMembers"/> ended.</summary>
 /// <param name="Epoch">The newest epoch that this replica knows.</param>
@@ -62,7 +62,7 @@ internal enum ChangeOutcome
 /// Asks a replica for the newest epoch that it knows. The answer is an <see cref="EpochView"/>. A joining node uses it
 /// to learn who the voters are.
 /// </summary>
-public sealed record EpochRequest : IColdMessage
+internal sealed record EpochRequest : IColdMessage
 {
     public static readonly EpochRequest Instance = new();
 }

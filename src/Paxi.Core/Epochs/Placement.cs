@@ -10,7 +10,7 @@ namespace Paxi.Actors.Epochs;
 /// Which zones vote on which keys. The rule with the longest matching prefix applies, and the key's quorums in both
 /// phases are the flexible grid over the voters in that rule's zones. Immutable and compared by content.
 /// </summary>
-public sealed record Placement
+internal sealed record Placement
 {
     /// <summary>The most rules, in addition to the default rule.</summary>
     public const int MaxRules = 64;

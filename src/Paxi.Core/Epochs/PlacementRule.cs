@@ -9,7 +9,7 @@ namespace Paxi.Actors.Epochs;
 /// Selects the zones that vote on the keys with a prefix, and how many of them may fail. All other replicas still
 /// store these keys. Immutable and compared by content.
 /// </summary>
-public sealed record PlacementRule
+internal sealed record PlacementRule
 {
     /// <summary>The longest prefix, in bytes of UTF-8.</summary>
     public const int MaxPrefixBytes = 256;

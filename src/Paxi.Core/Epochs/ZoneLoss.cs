@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Text;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
@@ -11,8 +10,7 @@ namespace Paxi.Actors.Epochs;
 /// The removal of a zone that is lost for good. The keys whose writes that zone could decide alone are restored from
 /// what the other zones know. Immutable and compared by content.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ZoneLoss
+internal sealed record ZoneLoss
 {
     private readonly ImmutableArray<(ObjectKey Prefix, bool IsRestored)> _groups;
 

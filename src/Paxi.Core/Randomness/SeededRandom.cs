@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Numerics;
 
 namespace Paxi.Actors.Replicas;
@@ -7,7 +6,6 @@ namespace Paxi.Actors.Replicas;
 /// xoshiro256** seeded by splitmix64 (Blackman and Vigna, 2018): the same numbers on every runtime and version, which
 /// <see cref="System.Random"/> with a seed does not promise. Not for secrets.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SeededRandom : Random
 {
     private readonly ulong _seed;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.Wire;
 
@@ -8,7 +7,6 @@ namespace Paxi.Actors.Commands;
 /// Reads a batch. Call <see cref="NextBlock"/>, then <see cref="NextCommand"/> until it returns false, and repeat. The
 /// batch must be well formed, so check a batch from the network once with <c>TryValidate</c>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct BatchReader(Batch batch)
 {
     /// <summary>The most commands that a block may hold.</summary>

@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Commands;
 
 /// <summary>Encodes a batch inside a message as <c>count varint, length varint, payload</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class BatchWire
 {
     public static void WriteBatch(Batch batch, WireWriter writer)

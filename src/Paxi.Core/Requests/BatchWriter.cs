@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Commands;
 
 /// <summary>Creates batches from commands, or by joining other batches.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class BatchWriter
 {
     /// <param name="session">The session that the commands belong to.</param>

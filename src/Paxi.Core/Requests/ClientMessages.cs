@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 using Paxi.Core.Requests;
@@ -13,7 +12,6 @@ namespace Paxi.Actors.Clients;
 /// <param name="Request">The client's number for this message. A <see cref="ClientRefusal"/> echoes it.</param>
 /// <param name="Mode">The read mode for a block of reads. Otherwise <see cref="ReadMode.Log"/>.</param>
 /// <param name="Block">A batch of exactly one block.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClientRequests(ulong Session, long Request, ReadMode Mode, Batch Block) : IWireMessage
 {
     public int SizeHint => 64 + Block.Payload.Length;
@@ -23,8 +21,7 @@ public sealed record ClientRequests(ulong Session, long Request, ReadMode Mode, 
 }
 
 /// <summary>A message from a replica to a client.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IClientReply : IWireMessage
+internal interface IClientReply : IWireMessage
 {
     /// <summary>The session that the message concerns.</summary>
     ulong Session { get; }
@@ -47,8 +44,7 @@ public interface IClientReply : IWireMessage
 /// <param name="Executed">The last slot that the replica had executed when it answered.</param>
 /// <param name="Count">The number of results.</param>
 /// <param name="Results">The results in the format above, as a slice of the message.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClientReplies(
+internal sealed record ClientReplies(
     ulong Session, ReplicaId Leader, long Slot, Ballot Ballot, long Executed, int Count, ReadOnlyMemory<byte> Results)
     : IClientReply;
 
@@ -57,16 +53,14 @@ public sealed record ClientReplies(
 /// <param name="Request">The client's number for that request.</param>
 /// <param name="Reason">Why the request was refused.</param>
 /// <param name="Leader">The replica to ask instead, if one is known.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClientRefusal(ulong Session, long Request, RefusalReason Reason, ReplicaId? Leader) : IClientReply;
+internal sealed record ClientRefusal(ulong Session, long Request, RefusalReason Reason, ReplicaId? Leader) : IClientReply;
 
 /// <summary>
 /// The roles that accepted requests of this session have stopped because a new epoch starts. Unanswered commands may be
 /// lost. The client should resend them to the same replica, which holds them until its roles have restarted.
 /// </summary>
 /// <param name="Session">The session that sent the requests.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClientInterrupted(ulong Session) : IClientReply;
+internal sealed record ClientInterrupted(ulong Session) : IClientReply;
 
 /// <summary>Why a replica refused a request.</summary>
 public enum RefusalReason : byte

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Commands;
@@ -8,8 +7,7 @@ namespace Paxi.Actors.Commands;
 /// is prefixed with the bytes of that answer. This lets a protocol choose something for a command once, such as the
 /// version of a write, and have every replica that receives a retry use the same choice.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Continuation
+internal static class Continuation
 {
     /// <summary>Arbitrary bytes that no other command starts with by accident.</summary>
     private static readonly byte[] s_mark =

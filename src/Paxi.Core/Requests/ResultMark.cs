@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Remembers which cached command results one object held at the last call of <c>ObjectStates.ExpireResults</c>, so
 /// that the next call drops those and keeps newer ones. A new mark covers no result.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ResultMark
+internal sealed class ResultMark
 {
     /// <summary>Whether it covers every result, however new.</summary>
     public bool CoversAll { get; init; }

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Generates session IDs with the current hour in the high bits and random low bits. Clients that start at the same
 /// time are unlikely to collide, and IDs grow over time, as the floor of <c>SessionTable</c> requires.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SessionIds
+internal static class SessionIds
 {
     /// <summary>Clients choose IDs at or above this value only when a replica tells them to.</summary>
     internal const ulong AssignedIdBit = 1UL << 63;

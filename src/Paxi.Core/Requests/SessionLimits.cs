@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>The limits of the session table. All but those of results must be the same on every replica.</summary>
@@ -7,7 +5,6 @@ namespace Paxi.Actors.StateMachines;
 /// The size of the table. When it is full, the least recently used session is evicted.
 /// </param>
 /// <param name="MaxOutstanding">How far a sequence number may be above the session's lowest outstanding one.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionLimits(int MaxSessions = 65_536, int MaxOutstanding = 16_384)
 {
     /// <summary>

@@ -32,7 +32,7 @@ public interface IVersionedStateMachine : IStateMachine
 /// <param name="found">Where the newer version was found.</param>
 /// <param name="needed">The version that is in use.</param>
 /// <param name="own">The version of this replica.</param>
-public sealed class OutdatedMachineException(string found, int needed, int own) : Exception(
+internal sealed class OutdatedMachineException(string found, int needed, int own) : Exception(
     $"{found} needs version {needed} {MessageFragment} {own}; start it with version {needed} or later")
 {
     /// <summary>The part of the message by which this error is recognized in a log line.</summary>

@@ -8,7 +8,7 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 /// <param name="machine">The name of the state machine.</param>
 /// <param name="mostBytes">The maximum size of a snapshot, in bytes.</param>
-public sealed class SnapshotTooLargeException(string machine, long mostBytes) : Exception(Line(machine, mostBytes))
+internal sealed class SnapshotTooLargeException(string machine, long mostBytes) : Exception(Line(machine, mostBytes))
 {
     internal static string Line(string machine, long maxBytes) => string.Create(CultureInfo.InvariantCulture,
         $"the snapshot of {machine} has more than {maxBytes} bytes; "

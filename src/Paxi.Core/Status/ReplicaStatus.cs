@@ -23,7 +23,7 @@ public enum ReplicaState : byte
 }
 
 /// <summary>Asks a replica for its status. The answer is a <see cref="ReplicaStatus"/>.</summary>
-public sealed record StatusRequest : IColdMessage
+internal sealed record StatusRequest : IColdMessage
 {
     public static readonly StatusRequest Instance = new();
 }

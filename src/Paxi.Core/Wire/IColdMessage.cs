@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.Wire;
 
 /// <summary>
@@ -7,12 +5,10 @@ namespace Paxi.Actors.Wire;
 /// travel outside an envelope and are serialized by Hyperion. The type must be plain data and be listed in
 /// <c>KernelMessages.Cold</c>, or the receiver rejects it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IColdMessage;
 
 /// <summary>
 /// A control-plane message that changes how a replica works. It is accepted from the network only if <c>paxi.admin</c>
 /// is on.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IAdminMessage : IColdMessage;
+internal interface IAdminMessage : IColdMessage;

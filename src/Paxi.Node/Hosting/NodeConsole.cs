@@ -8,7 +8,7 @@ namespace Paxi.Node.Hosting;
 /// Receives a node's messages for the operator, as plain lines. Thread-safe. An implementation may be slow or throw
 /// without harming the node; see <see cref="QueuedConsole"/>.
 /// </summary>
-public abstract class NodeConsole
+internal abstract class NodeConsole
 {
     /// <summary>The lowest level that it shows.</summary>
     internal virtual LogLevel Level => LogLevel.Information;

@@ -15,7 +15,7 @@ using Paxi.Remoting.Transport.Admission;
 namespace Paxi.Node.Hosting;
 
 /// <summary>Runs replicas until cancelled. Both methods print their progress and return the exit status.</summary>
-public static class NodeHost
+internal static class NodeHost
 {
     /// <summary>A start that takes longer is reported as slow, but continues.</summary>
     private static readonly TimeSpan SlowStartTime = TimeSpan.FromSeconds(10);

@@ -65,7 +65,7 @@ namespace Paxi.Protocols.Abd;
 /// <param name="Round">The requester's round number, which the reply repeats.</param>
 /// <param name="Generation">The sender's generation, except in a <see cref="Store"/>.</param>
 /// <param name="Registers">The registers concerned, without commands if only keys or versions matter.</param>
-public abstract record AbdMessage(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : IWireMessage
+internal abstract record AbdMessage(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : IWireMessage
 {
     public int SizeHint { get; } = 32 + Registers.Sum(static register => register.Size);
 }
@@ -74,37 +74,37 @@ public abstract record AbdMessage(ReplicaId From, long Round, long Generation, I
 /// The query phase: requests these registers, and gives the sender's versions of them. A receiver in an earlier
 /// generation advances before it answers.
 /// </summary>
-public sealed record Ask(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
+internal sealed record Ask(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
 /// <summary>
 /// The durable registers, in the order of the query. A command is omitted if the requester's version is at least as
 /// high, or if the answer is full.
 /// </summary>
-public sealed record Answer(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
+internal sealed record Answer(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
 /// <summary>The propagation phase: the receiver stores each register unless it has a higher version.</summary>
 /// <param name="Generation">The earliest generation in which one of the versions was chosen or read.</param>
-public sealed record Store(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
+internal sealed record Store(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
 /// <summary>
 /// Confirms that the versions of a <see cref="Store"/>, or higher ones, are durable. If the sender is more than one
 /// generation ahead of that request, this is a refusal instead, and nothing was stored.
 /// </summary>
-public sealed record Stored(ReplicaId From, long Round, long Generation) : AbdMessage(From, Round, Generation, []);
+internal sealed record Stored(ReplicaId From, long Round, long Generation) : AbdMessage(From, Round, Generation, []);
 
 /// <summary>Tells all members to remove these tombstones.</summary>
-public sealed record Forget(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
+internal sealed record Forget(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
 /// <summary>Requests the keys after the given one, or the first keys if none is given, to catch up.</summary>
-public sealed record List(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
+internal sealed record List(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
 /// <summary>The next page of keys, in ascending order. It is empty if there are no more.</summary>
-public sealed record Listed(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
+internal sealed record Listed(ReplicaId From, long Round, long Generation, IReadOnlyList<Register> Registers) : AbdMessage(From, Round, Generation, Registers);
 
 /// <summary>A version of an object, with the command that overwrote the whole object.</summary>
 /// <param name="Version">Zero for an object that was never written.</param>
 /// <param name="Command">Empty if the object was deleted or never written; null if a message omits it.</param>
-public readonly record struct Register(ObjectKey Object, RegisterVersion Version, ReadOnlyMemory<byte>? Command)
+internal readonly record struct Register(ObjectKey Object, RegisterVersion Version, ReadOnlyMemory<byte>? Command)
 {
     /// <summary>Whether this is a tombstone.</summary>
     public bool IsDeleted => Version.Number > 0 && Command is { IsEmpty: true };

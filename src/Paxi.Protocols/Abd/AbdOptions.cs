@@ -5,7 +5,7 @@ using static Paxi.Actors.Configuration.OptionReader;
 namespace Paxi.Protocols.Abd;
 
 /// <summary>The settings of ABD, from the sections <c>paxi</c> and <c>paxi.protocol.abd</c>.</summary>
-public sealed record AbdOptions : ProtocolOptions
+internal sealed record AbdOptions : ProtocolOptions
 {
     private AbdOptions(Config paxi)
         : base(paxi)

@@ -9,7 +9,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Abd;
 
 /// <summary>ABD: multi-writer atomic registers without consensus. AbdMessages.cs describes the protocol.</summary>
-public sealed class AbdProtocol : IProtocol
+internal sealed class AbdProtocol : IProtocol
 {
     /// <summary>The role that holds the registers of its replica and serves clients.</summary>
     internal const string Registers = "registers";

@@ -10,7 +10,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Blockchain;
 
 /// <summary>A proof-of-work chain, for teaching; BlockchainMessages.cs has the protocol.</summary>
-public sealed class BlockchainProtocol : IProtocol
+internal sealed class BlockchainProtocol : IProtocol
 {
     internal const string Role = "miner";
 

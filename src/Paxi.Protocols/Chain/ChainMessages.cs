@@ -51,7 +51,7 @@ namespace Paxi.Protocols.Chain;
 /// <summary>Passes a slot to the successor. It is durable at the sender and at all servers before it.</summary>
 /// <param name="Decided">Every slot up to this one is decided.</param>
 /// <param name="Begins">The slot of the epoch's start marker; 0 if the sender does not know it.</param>
-public sealed record Update(ReplicaId From, long Slot, long Decided, long Begins, Batch Batch) : IWireMessage
+internal sealed record Update(ReplicaId From, long Slot, long Decided, long Begins, Batch Batch) : IWireMessage
 {
     public int SizeHint => 40 + Batch.Payload.Length;
 }
@@ -61,21 +61,21 @@ public sealed record Update(ReplicaId From, long Slot, long Decided, long Begins
 /// the tail sends it to all, and every other server to its successor.
 /// </summary>
 /// <param name="Begins">As in <see cref="Update"/>.</param>
-public sealed record Progress(ReplicaId From, long Decided, long Begins) : IWireMessage;
+internal sealed record Progress(ReplicaId From, long Decided, long Begins) : IWireMessage;
 
 /// <summary>Requests the last decided slot. CRAQ asks the tail; a server outside the chain asks any.</summary>
 /// <param name="Round">The sender's number for this query.</param>
-public sealed record DecidedQuery(ReplicaId From, long Round) : IWireMessage;
+internal sealed record DecidedQuery(ReplicaId From, long Round) : IWireMessage;
 
 /// <summary>The last decided slot. Members of the chain get it only after the start marker is decided.</summary>
-public sealed record DecidedTo(ReplicaId From, long Round, long Decided) : IWireMessage;
+internal sealed record DecidedTo(ReplicaId From, long Round, long Decided) : IWireMessage;
 
 /// <summary>Requests the entries from this slot on, for a head that may lack decided ones (Gathering.cs).</summary>
-public sealed record Gather(ReplicaId From, long Slot) : IWireMessage;
+internal sealed record Gather(ReplicaId From, long Slot) : IWireMessage;
 
 /// <summary>The next undecided entries from <paramref name="Slot"/> on; empty if there are no more.</summary>
 /// <param name="Decided">Every slot up to this one is decided, and can be fetched from the sender.</param>
-public sealed record Gathered(ReplicaId From, long Slot, long Decided, IReadOnlyList<LogEntry> Entries) : IWireMessage
+internal sealed record Gathered(ReplicaId From, long Slot, long Decided, IReadOnlyList<LogEntry> Entries) : IWireMessage
 {
     public int SizeHint => 40 + LogWire.SizeOf(Entries);
 }

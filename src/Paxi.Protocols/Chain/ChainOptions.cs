@@ -6,7 +6,7 @@ using static Paxi.Actors.Configuration.OptionReader;
 namespace Paxi.Protocols.Chain;
 
 /// <summary>The settings of the chain: those that all protocols have, and its own.</summary>
-public sealed record ChainOptions : ProtocolOptions
+internal sealed record ChainOptions : ProtocolOptions
 {
     /// <summary>The section <c>paxi.protocol.chain</c>.</summary>
     public static readonly ProtocolSettings Own = new("chain", """

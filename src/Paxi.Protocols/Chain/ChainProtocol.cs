@@ -10,7 +10,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Chain;
 
 /// <summary>Chain replication, optionally with CRAQ. ChainMessages.cs describes the protocol.</summary>
-public sealed class ChainProtocol : IProtocol
+internal sealed class ChainProtocol : IProtocol
 {
     /// <summary>The role that stores the log, and acts as the head, a middle server or the tail.</summary>
     internal const string Role = "chain";

@@ -9,7 +9,7 @@ namespace Paxi.Protocols;
 /// The settings that protocols have in common, from the section <c>paxi</c>; each is described in
 /// <c>reference.conf</c>. A protocol derives its options from them, in any assembly.
 /// </summary>
-public abstract record ProtocolOptions
+internal abstract record ProtocolOptions
 {
     /// <summary>Reads and validates the settings.</summary>
     /// <param name="paxi">The section <c>paxi</c>, with defaults.</param>

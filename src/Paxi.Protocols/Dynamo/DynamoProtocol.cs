@@ -12,7 +12,7 @@ namespace Paxi.Protocols.Dynamo;
 /// Dynamo (DeCandia et al., SOSP 2007, section 4): serves on both sides of a partition, converges, and is not
 /// linearizable. <c>DynamoMessages.cs</c> has the protocol.
 /// </summary>
-public sealed class DynamoProtocol : IProtocol
+internal sealed class DynamoProtocol : IProtocol
 {
     /// <summary>The name of the protocol's only role.</summary>
     internal const string Registers = "registers";

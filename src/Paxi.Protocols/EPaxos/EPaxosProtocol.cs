@@ -9,7 +9,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>EPaxos*: leaderless consensus, in one round trip without conflicts. See EPaxosMessages.cs.</summary>
-public sealed class EPaxosProtocol : IProtocol
+internal sealed class EPaxosProtocol : IProtocol
 {
     /// <summary>The role that coordinates, votes and recovers.</summary>
     internal const string Instances = "instances";

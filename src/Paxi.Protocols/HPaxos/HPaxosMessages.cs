@@ -43,28 +43,28 @@ namespace Paxi.Protocols.HPaxos;
 /// <summary>Coordinator → all, repeated with each heartbeat: opens a fast round ("any" in Fast Paxos).</summary>
 /// <param name="FirstSlot">The first open slot. The coordinator proposes earlier ones to majorities.</param>
 /// <param name="Decided">Every slot up to this one is decided.</param>
-public sealed record Open(ReplicaId From, Ballot Ballot, long FirstSlot, long Decided) : IWireMessage;
+internal sealed record Open(ReplicaId From, Ballot Ballot, long FirstSlot, long Decided) : IWireMessage;
 
 /// <summary>Any replica → all: vote for this batch in an open slot, unless you have voted there.</summary>
-public sealed record Offer(ReplicaId From, Ballot Ballot, long Slot, Batch Batch) : IWireMessage
+internal sealed record Offer(ReplicaId From, Ballot Ballot, long Slot, Batch Batch) : IWireMessage
 {
     public int SizeHint => 40 + Batch.Payload.Length;
 }
 
 /// <summary>Any replica → all: its vote for an offer is durable.</summary>
-public sealed record Voted(ReplicaId From, Ballot Ballot, long Slot, BatchDigest For) : IWireMessage;
+internal sealed record Voted(ReplicaId From, Ballot Ballot, long Slot, BatchDigest For) : IWireMessage;
 
 /// <summary>
 /// Answers an <see cref="Open"/> if the sender has voted in an undecided slot, of which the coordinator may have heard
 /// nothing.
 /// </summary>
-public sealed record Unsettled(ReplicaId From, Ballot Ballot, long Slot) : IWireMessage;
+internal sealed record Unsettled(ReplicaId From, Ballot Ballot, long Slot) : IWireMessage;
 
 /// <summary>
 /// Identifies a batch by 128 bits of its SHA-256. The proposer's ID would not suffice: an offer is sent before it is
 /// durable, so after a restart the same replica may offer another batch for the slot.
 /// </summary>
-public readonly record struct BatchDigest(ulong High, ulong Low) : IFormattable
+internal readonly record struct BatchDigest(ulong High, ulong Low) : IFormattable
 {
     internal static BatchDigest Of(Batch batch)
     {

@@ -12,7 +12,7 @@ using Paxi.Protocols.Paxos;
 namespace Paxi.Protocols.HPaxos;
 
 /// <summary>Fast Paxos, in which every replica proposes for one log. See HPaxosMessages.cs.</summary>
-public sealed class HPaxosProtocol : IProtocol
+internal sealed class HPaxosProtocol : IProtocol
 {
     /// <summary>The role that stores the log, proposes and votes, and coordinates if it is elected.</summary>
     internal const string Role = "voter";

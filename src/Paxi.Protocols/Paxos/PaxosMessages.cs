@@ -99,7 +99,7 @@ public sealed record Prepare(ReplicaId From, Ballot Ballot, long FirstSlot) : IW
 // Phase 1b, the Promise, is in Common/Paxos, because every election counts promises.
 
 /// <summary>Rejects a request in <paramref name="Ballot"/>, because the acceptor knows a higher ballot.</summary>
-public sealed record Reject(ReplicaId From, Ballot Ballot, Ballot Promised) : IWireMessage;
+internal sealed record Reject(ReplicaId From, Ballot Ballot, Ballot Promised) : IWireMessage;
 
 /// <summary>Phase 2a: vote for this batch in this slot.</summary>
 /// <param name="Commit">Every slot up to this one is decided.</param>
@@ -119,7 +119,7 @@ public sealed record Accepted(ReplicaId From, Ballot Ballot, long Slot) : IWireM
 
 /// <summary>Leader → acceptor: checks for a read that no higher ballot is promised, as in ReadIndex.</summary>
 /// <param name="Round">The request number, which the answer repeats.</param>
-public sealed record Confirm(ReplicaId From, Ballot Ballot, long Round) : IWireMessage
+internal sealed record Confirm(ReplicaId From, Ballot Ballot, long Round) : IWireMessage
 {
     public int SizeHint => 20;
 }
@@ -127,7 +127,7 @@ public sealed record Confirm(ReplicaId From, Ballot Ballot, long Round) : IWireM
 /// <summary>
 /// Answers a <see cref="Confirm"/> if no higher ballot is promised. Otherwise the answer is <see cref="Reject"/>.
 /// </summary>
-public sealed record Confirmed(ReplicaId From, Ballot Ballot, long Round) : IWireMessage
+internal sealed record Confirmed(ReplicaId From, Ballot Ballot, long Round) : IWireMessage
 {
     public int SizeHint => 20;
 }
@@ -143,7 +143,7 @@ public sealed record Commit(ReplicaId From, Ballot Ballot, long Slot, long Fresh
 
 /// <summary>Reader → acceptor: requests the highest voted slot, for a quorum read.</summary>
 /// <param name="Round">The request number, which the answer repeats.</param>
-public sealed record ReadQuery(ReplicaId From, long Round) : IWireMessage;
+internal sealed record ReadQuery(ReplicaId From, long Round) : IWireMessage;
 
 /// <summary>Acceptor → reader: so far, no slot above this one was decided with the sender's vote.</summary>
-public sealed record ReadAnswer(ReplicaId From, long Round, long Slot) : IWireMessage;
+internal sealed record ReadAnswer(ReplicaId From, long Round, long Slot) : IWireMessage;

@@ -12,7 +12,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>Multi-Paxos with flexible quorums. The file of <see cref="Accept"/> describes the protocol.</summary>
-public sealed class PaxosProtocol : IProtocol
+internal sealed class PaxosProtocol : IProtocol
 {
     public string Name => "paxos";
 

@@ -33,7 +33,7 @@ namespace Paxi.Protocols.PaxosGroups;
 /// <summary>A message between roles of the same group on two replicas.</summary>
 /// <param name="Group">The zero-based number of the group.</param>
 /// <param name="Message">One of the messages of Multi-Paxos or of the detector.</param>
-public sealed record Grouped(byte Group, IWireMessage Message) : IWireMessage
+internal sealed record Grouped(byte Group, IWireMessage Message) : IWireMessage
 {
     public int SizeHint => 2 + Message.SizeHint;
 }
@@ -51,7 +51,7 @@ internal sealed record GroupedHandover(Grouped Grouped) : IWireMessage
 /// Announces a group's leader to the replicas outside the group, which get no heartbeats. The leader sends it when it
 /// is elected, and once per election timeout.
 /// </summary>
-public sealed record GroupLed(ReplicaId From, byte Group, Ballot Ballot) : IWireMessage
+internal sealed record GroupLed(ReplicaId From, byte Group, Ballot Ballot) : IWireMessage
 {
     public int SizeHint => 12;
 }
@@ -59,7 +59,7 @@ public sealed record GroupLed(ReplicaId From, byte Group, Ballot Ballot) : IWire
 // Between the roles of one replica.
 
 /// <summary>The name of this protocol's only top-level role.</summary>
-public static class PaxosGroupsRoles
+internal static class PaxosGroupsRoles
 {
     public const string Groups = "groups";
 }

@@ -6,7 +6,7 @@ using static Paxi.Actors.Configuration.OptionReader;
 namespace Paxi.Protocols.PaxosGroups;
 
 /// <summary>The settings of Paxos groups (sharded Multi-Paxos). <c>reference.conf</c> describes each.</summary>
-public sealed record PaxosGroupsOptions
+internal sealed record PaxosGroupsOptions
 {
     /// <summary>The number of groups; 0 for one per zone.</summary>
     public required int Groups { get; init; }

@@ -11,7 +11,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.PaxosGroups;
 
 /// <summary>Sharded Multi-Paxos: a fixed number of groups, each with a leader. See GroupMessages.cs.</summary>
-public sealed class PaxosGroupsProtocol : IProtocol
+internal sealed class PaxosGroupsProtocol : IProtocol
 {
     public string Name => "paxos_groups";
 

@@ -15,7 +15,7 @@ namespace Paxi.Protocols.SDPaxos;
 /// SDPaxos (Zhao et al., SoCC 2018): every replica replicates its own commands, and a sequencer orders them.
 /// SDPaxosMessages.cs describes the protocol.
 /// </summary>
-public sealed class SDPaxosProtocol : IProtocol
+internal sealed class SDPaxosProtocol : IProtocol
 {
     /// <summary>The role that has the command logs and the ordering log.</summary>
     internal const string Role = "orderer";

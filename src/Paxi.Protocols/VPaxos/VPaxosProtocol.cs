@@ -9,7 +9,7 @@ namespace Paxi.Protocols.VPaxos;
 /// Vertical Paxos (Lamport, Malkhi and Zhou, PODC 2009): a master moves objects between the groups of the zones.
 /// VPaxosRules.cs describes the protocol.
 /// </summary>
-public sealed class VPaxosProtocol : ZoneProtocol
+internal sealed class VPaxosProtocol : ZoneProtocol
 {
     private static readonly ProtocolSettings Own = new("vpaxos", """
         # The zone whose replicas stand first to lead the master. 0: the first.

@@ -22,7 +22,7 @@ namespace Paxi.Protocols.WPaxos;
 /// WPaxos (Ailijiang et al., TPDS 2020) and its variants, which run Multi-Paxos for each object. They differ in their
 /// quorums, and in whether the owners are fixed. WPaxosMessages.cs describes the protocol.
 /// </summary>
-public sealed class WPaxosProtocol : IProtocol
+internal sealed class WPaxosProtocol : IProtocol
 {
     private static readonly ProtocolPromises s_promises =
         new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true, Owners: true)

@@ -9,7 +9,7 @@ namespace Paxi.Protocols.WanKeeper;
 /// WanKeeper (Ailijiang et al., ICDCS 2017): a broker lends the zones a token for each object. WanKeeperRules.cs
 /// describes the protocol.
 /// </summary>
-public sealed class WanKeeperProtocol : ZoneProtocol
+internal sealed class WanKeeperProtocol : ZoneProtocol
 {
     private static readonly ProtocolSettings Own = new("wankeeper", """
         # The zone whose replicas stand first to lead the broker. 0: the first.

@@ -46,7 +46,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
         return [];
     }
 
-    public override void ListKeys(KeysQuery query)
+    internal override void ListKeys(KeysQuery query)
     {
         if (query.Range is not { } range)
         {

@@ -12,7 +12,7 @@ namespace Paxi.Protocols.Zones;
 /// The base of Vertical Paxos and WanKeeper: each zone is a Paxos group, and one group across all zones moves objects
 /// between them. Other assemblies cannot derive from it.
 /// </summary>
-public abstract class ZoneProtocol : IProtocol
+internal abstract class ZoneProtocol : IProtocol
 {
     private readonly ZoneRules _replayRules;
 

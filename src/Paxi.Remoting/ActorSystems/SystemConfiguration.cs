@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -18,8 +17,7 @@ namespace Paxi.Actors.Configuration;
 /// Builds the Akka configuration of nodes and of standalone clients. The section <c>akka</c> of the configuration file
 /// overrides all of it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SystemConfiguration
+internal static class SystemConfiguration
 {
     /// <summary>
     /// The smallest Akka.Remote frame size, in bytes, that holds every Paxi message. The largest message is a chunk of

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Remoting.Configuration;
@@ -9,8 +8,7 @@ namespace Paxi.Actors.Configuration;
 /// <summary>
 /// The machine-local settings of a node that gets its <see cref="SharedSettings"/> from a running cluster.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MachineSettings
+internal sealed class MachineSettings
 {
     private MachineSettings(HoconFile? file, SettingsOverrides overrides, string source)
     {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Akka.Configuration;
 using Paxi.Remoting.Configuration;
@@ -9,8 +8,7 @@ namespace Paxi.Actors.Configuration;
 /// Reads settings from the section <c>paxi</c>. A value that is out of range throws <see cref="ArgumentException"/>
 /// with one line that names the key, the value and the allowed values.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class OptionReader
+internal static class OptionReader
 {
     /// <summary>Reads an integer.</summary>
     public static int Whole(Config paxi, string key, int least, int most)

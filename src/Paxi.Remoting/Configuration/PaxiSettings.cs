@@ -36,7 +36,7 @@ public sealed record PaxiSettings
     /// The access rules of this machine, and the token with which this process authenticates. They are never sent to
     /// other nodes.
     /// </summary>
-    public Security.AccessRules Access { get; init; } = Security.AccessRules.Off;
+    internal Security.AccessRules Access { get; init; } = Security.AccessRules.Off;
 
     /// <summary>Whether the journals survive the process.</summary>
     public required JournalKind Journal { get; init; }

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
 namespace Paxi.Actors.Configuration;
 
 /// <summary>The defaults of every key, from <c>reference.conf</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Reference
+internal static class Reference
 {
     private static readonly Lazy<Config> Parsed = new(static () =>
         ConfigurationFactory.FromResource("Paxi.Remoting.reference.conf", typeof(Reference).Assembly));

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Remoting.Configuration;
@@ -11,8 +10,7 @@ namespace Paxi.Actors.Configuration;
 /// The cluster-wide settings, as opposed to machine-local ones, as pairs of a key relative to <c>paxi</c> and a text.
 /// They are never parsed as HOCON, so they cannot include files or read environment variables.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SharedSettings
+internal static class SharedSettings
 {
     private const string Protocols = "protocol.";
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Wire;
 using Paxi.Remoting.Messages;
@@ -13,8 +12,7 @@ namespace Paxi.Actors.Links;
 /// The fingerprint of the sender's <c>AgreedSettings</c>. A replica with a different fingerprint ignores the envelope.
 /// </param>
 /// <param name="Messages">In the order in which the roles sent them; registered types only.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Envelope(ReplicaId From, uint Settings, IReadOnlyList<IWireMessage> Messages) : IWireMessage
+internal sealed record Envelope(ReplicaId From, uint Settings, IReadOnlyList<IWireMessage> Messages) : IWireMessage
 {
     /// <summary>The epoch of the sender's roles. Roles accept only messages of their own epoch.</summary>
     public long Epoch { get; init; } = 1;

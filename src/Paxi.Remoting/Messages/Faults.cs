@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
@@ -7,35 +6,28 @@ namespace Paxi.Actors.Links;
 /// A fault that an operator or a test injects into a replica's links: a crash, or dropped, slow or flaky messages. It
 /// ends after <see cref="For"/>. With zero or less, it lasts until it is replaced.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record Fault(TimeSpan For);
+internal abstract record Fault(TimeSpan For);
 
 /// <summary>
 /// The replica's roles stop and lose everything that was not synced. Afterwards they restart from the journal.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CrashFault(TimeSpan For) : Fault(For);
+internal sealed record CrashFault(TimeSpan For) : Fault(For);
 
 /// <summary>Nothing that this replica sends reaches <paramref name="To"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DropFault(ReplicaId To, TimeSpan For) : Fault(For);
+internal sealed record DropFault(ReplicaId To, TimeSpan For) : Fault(For);
 
 /// <summary>
 /// Delays every message that this replica sends to <paramref name="To"/> by <paramref name="Delay"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlowFault(ReplicaId To, TimeSpan Delay, TimeSpan For) : Fault(For);
+internal sealed record SlowFault(ReplicaId To, TimeSpan Delay, TimeSpan For) : Fault(For);
 
 /// <summary>
 /// Each message that this replica sends to <paramref name="To"/> is lost with this probability (0 to 1).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FlakyFault(ReplicaId To, double Probability, TimeSpan For) : Fault(For);
+internal sealed record FlakyFault(ReplicaId To, double Probability, TimeSpan For) : Fault(For);
 
 /// <summary>Asks the replica to inject a fault; answered with <see cref="FaultInjected"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record InjectFault(Fault Fault) : IAdminMessage;
+internal sealed record InjectFault(Fault Fault) : IAdminMessage;
 
 /// <summary>Confirms that the fault is in effect.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FaultInjected(Fault Fault) : IColdMessage;
+internal sealed record FaultInjected(Fault Fault) : IColdMessage;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 
@@ -8,8 +7,7 @@ namespace Paxi.Actors.Links;
 /// Carries messages from a replica, over Akka.Remote or the simulated network. It never blocks or throws, but it may
 /// lose messages.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ITransport
+internal interface ITransport
 {
     /// <summary>Sends an envelope to the links actor of <paramref name="to"/>.</summary>
     void Send(ReplicaId to, Envelope envelope);
@@ -19,8 +17,7 @@ public interface ITransport
 }
 
 /// <summary>Carries requests from a client to a replica's links actor.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IClientTransport
+internal interface IClientTransport
 {
     /// <param name="from">The client actor; replies go there.</param>
     void Send(ReplicaId to, ClientRequests requests, IActorRef from);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Paxi.Remoting.Scheduling;
@@ -39,7 +38,6 @@ internal sealed class ClientDispatcher : MessageDispatcher
 /// For <c>type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting"</c>. Its only setting is
 /// <c>throughput</c>. If an <c>executor</c> is configured, Akka's own dispatcher is used with that executor.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly MessageDispatcher _dispatcher;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -14,7 +13,6 @@ namespace Paxi.Actors.Scheduling;
 /// (<see cref="InlineExecution"/>). Its clock keeps running while the machine is suspended
 /// (<see cref="MachineClock"/>), so overdue timers fire when the machine resumes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimeProvider, IDisposable
 {
     /// <summary>Below this queue size, cancelled entries may stay until they would be due.</summary>

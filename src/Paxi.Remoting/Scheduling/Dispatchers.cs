@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.Replicas;
 
 /// <summary>The dispatchers that the reference configuration defines.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Dispatchers
+internal static class Dispatchers
 {
     /// <summary>
     /// Runs links, replica and roles, one at a time, so that a hop between them costs no wake-up

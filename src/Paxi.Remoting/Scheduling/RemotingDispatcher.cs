@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Paxi.Remoting.Scheduling;
@@ -10,8 +9,7 @@ namespace Paxi.Actors.Scheduling;
 /// during <see cref="InlineExecution"/> stays on that thread, and other work runs on the thread pool. Receiving and
 /// sending a message therefore needs no context switch.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RemotingDispatcher : MessageDispatcher
+internal sealed class RemotingDispatcher : MessageDispatcher
 {
     /// <param name="throughput">How many messages of one actor are processed in a row.</param>
     public RemotingDispatcher(MessageDispatcherConfigurator configurator, int throughput)
@@ -39,7 +37,6 @@ public sealed class RemotingDispatcher : MessageDispatcher
 /// For <c>type = "Paxi.Actors.Scheduling.RemotingDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is
 /// <c>throughput</c>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RemotingDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly RemotingDispatcher _dispatcher;

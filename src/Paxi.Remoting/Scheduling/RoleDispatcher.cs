@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -19,8 +18,7 @@ namespace Paxi.Actors.Scheduling;
 /// work inline (<see cref="InlineExecution"/>). Most other work, and work that exceeds the inline limit, runs on a
 /// dedicated thread, so under load the sockets and the roles run in parallel.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RoleDispatcher : MessageDispatcher, IRunnable
+internal sealed class RoleDispatcher : MessageDispatcher, IRunnable
 {
     /// <summary>How many mailboxes in a row run inline on the thread that delivers a message.</summary>
     private const int MaxInlineMailboxes = 32;
@@ -195,7 +193,6 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
 /// For <c>type = "Paxi.Actors.Scheduling.RoleDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is
 /// <c>throughput</c>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RoleDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly RoleDispatcher _dispatcher;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -13,7 +12,6 @@ namespace Paxi.Actors.Scheduling;
 /// For <c>mailbox-type = "Paxi.Actors.Scheduling.RoleMailbox, Paxi.Remoting"</c>: counts the bytes that wait in the
 /// mailboxes of a system's roles (<see cref="RoleBacklog"/>).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RoleMailbox(Settings settings, Config config) : MailboxType(settings, config)
 {
     public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new Queue(RoleBacklog.Of(system));

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -15,8 +14,7 @@ namespace Paxi.Actors.Security;
 /// The users and permissions of this machine, from the section <c>paxi.access</c>. Only the SHA-256 hashes of the
 /// users' tokens are kept. It is immutable and thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AccessRules
+internal sealed class AccessRules
 {
     /// <summary>The environment variable with this process's token. It overrides the configuration.</summary>
     public const string TokenVariable = "PAXI_TOKEN";

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Store;
 using Paxi.Remoting.Security;
 
@@ -9,8 +8,7 @@ namespace Paxi.Actors.Security;
 /// <param name="Rights">
 /// The caller's own permissions, and those that every caller has. Permissions for only some keys are not included.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Caller(string Name, Rights Rights)
+internal sealed record Caller(string Name, Rights Rights)
 {
     /// <summary>The name of a caller that presents neither a token nor a user's certificate.</summary>
     public const string AnonymousName = "anonymous";

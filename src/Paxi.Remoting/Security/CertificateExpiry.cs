@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Paxi.Actors.Security;
@@ -11,8 +10,7 @@ namespace Paxi.Actors.Security;
 /// When it should have been replaced: 30 days before the end, or when a fifth of its validity period is left,
 /// whichever is later. Tools that renew certificates usually do so earlier.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CertificateExpiry(
+internal sealed record CertificateExpiry(
     string Setting, string Subject, DateTimeOffset NotAfter, DateTimeOffset WarnAfter)
 {
     private static readonly TimeSpan MaxWarningPeriod = TimeSpan.FromDays(30);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.Metrics;
 
 namespace Paxi.Actors.Security;
@@ -11,8 +10,7 @@ namespace Paxi.Actors.Security;
 /// The port's name in the log and in the tag <c>port</c>: <c>remote</c>, <c>rest</c> or <c>etcd</c>.
 /// </param>
 /// <param name="say">Writes a line to the log.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Refused(string port, Action<string> say)
+internal sealed class Refused(string port, Action<string> say)
 {
     /// <summary>How many peers are logged. Later ones are only counted.</summary>
     public const int MaxNames = 256;

@@ -1,11 +1,8 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.Security;
 
 /// <summary>The permissions of a caller. They are written in lower case in the configuration and in messages.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Rights
+internal enum Rights
 {
     /// <summary>Nothing.</summary>
     None = 0,

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
@@ -12,7 +11,6 @@ namespace Paxi.Actors.Security;
 /// trusts. They are read for every new connection, so they can be rotated without a restart. While they are unusable,
 /// the last usable content stays in effect. Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class TlsFiles
 {
     private readonly TlsPaths _paths;
@@ -106,7 +104,7 @@ public sealed partial class TlsFiles
     }
 
     /// <summary>Reads the files, and lists the own certificate, its intermediate CAs and the trusted CAs.</summary>
-    public IReadOnlyList<CertificateExpiry> Expiries()
+    internal IReadOnlyList<CertificateExpiry> Expiries()
     {
         var now = Current();
         X509Certificate2[] own = now.Own is { } chain

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
@@ -10,8 +9,7 @@ namespace Paxi.Actors.Wire;
 /// Serializes <see cref="IColdMessage"/>s with Hyperion, restricted to the allowlist <see cref="KernelMessages"/>. It
 /// uses no manifest, because Akka would load the type that a manifest names before it could be rejected.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HyperionSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+internal sealed class HyperionSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>The ID of this serializer on the wire. It must never change.</summary>
     public const int FixedIdentifier = 7295;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
@@ -9,8 +8,7 @@ namespace Paxi.Actors.Wire;
 /// <summary>
 /// The allowlist of control-plane messages, which Hyperion serializes. It is the same in every node and tool.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class KernelMessages
+internal static class KernelMessages
 {
     /// <summary>The order of registration determines the type numbers on the wire.</summary>
     internal static ControlMessageTypes Cold { get; } = CreateCold();

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
@@ -24,8 +23,7 @@ namespace Paxi.Actors.Wire;
 /// Other wire messages travel only inside an envelope. Decoded messages hold slices of the received bytes. Any
 /// malformed input throws <see cref="WireFormatException"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+internal sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>
     /// The ID of this serializer on the wire. It must never change. Akka reserves 0 to 40 and some negative numbers.

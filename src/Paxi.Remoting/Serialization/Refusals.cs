@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using Akka.Actor;
 using Akka.Event;
@@ -9,8 +8,7 @@ namespace Paxi.Actors.Wire;
 /// Counts the messages that an actor system has rejected, and logs each kind once, so that a peer which keeps sending
 /// them fills neither the log nor the memory. Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Refusals
+internal sealed class Refusals
 {
     /// <summary>How many kinds of rejection are tracked. Further kinds are counted, but not logged.</summary>
     public const int MaxKinds = 64;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
@@ -12,8 +11,7 @@ namespace Paxi.Actors.Wire;
 /// incoming message by its ID, so each replacement has the ID of the original. It rejects every message in both
 /// directions, without loading the type in the manifest.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class RefusingSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+internal abstract class RefusingSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private WireState? _wire;
 
@@ -37,8 +35,7 @@ public abstract class RefusingSerializer(ExtendedActorSystem system) : Serialize
 }
 
 /// <summary>Replaces Newtonsoft JSON, which is Akka's fallback serializer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class JsonRefusal(ExtendedActorSystem system) : RefusingSerializer(system)
+internal sealed class JsonRefusal(ExtendedActorSystem system) : RefusingSerializer(system)
 {
     /// <param name="system">The system it refuses for.</param>
     /// <param name="settings">The settings that Akka passes to a serializer of this name. They are ignored.</param>
@@ -65,8 +62,7 @@ public sealed class JsonRefusal(ExtendedActorSystem system) : RefusingSerializer
 /// <summary>
 /// Replaces the serializer for Akka's remote deployment, which lets a peer start an actor of any type.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DeploymentRefusal(ExtendedActorSystem system) : RefusingSerializer(system)
+internal sealed class DeploymentRefusal(ExtendedActorSystem system) : RefusingSerializer(system)
 {
     public override int Identifier => 3;
 }

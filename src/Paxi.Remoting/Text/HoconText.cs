@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using Paxi.Remoting.Text;
 
@@ -8,8 +7,7 @@ namespace Paxi.Actors.Configuration;
 /// Reads any HOCON as Paxi reads its configuration: with encoding detection, includes, variables, and line numbers in
 /// errors.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class HoconText
+internal static class HoconText
 {
     /// <summary>Reads a file and its includes.</summary>
     /// <exception cref="ConfigurationException">The file is missing, unreadable or not valid HOCON.</exception>

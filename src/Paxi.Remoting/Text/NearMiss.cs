@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.Configuration;
 
 /// <summary>Suggests the word that a user may have misspelled.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NearMiss
+internal static class NearMiss
 {
     /// <summary>
     /// The candidate with the smallest edit distance, where a swap of neighbouring letters is one edit. Returns null if

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 
 namespace Paxi.Actors.Configuration;
@@ -11,8 +10,7 @@ namespace Paxi.Actors.Configuration;
 /// <param name="longestRow">
 /// The maximum length of a row in characters. It bounds the memory that an unclosed quote can take.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SeparatedValues(int longestRow)
+internal sealed class SeparatedValues(int longestRow)
 {
     private const string Separators = ",;\t|";
 

@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace Paxi.Actors.Configuration;
 
 /// <summary>A line of a file cannot be read as text, or as separated values.</summary>
 /// <param name="line">The line number, starting at 1.</param>
 /// <param name="problem">What is wrong with it, and what helps.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TextException(int line, string problem) : FormatException($"line {line}: {problem}")
+internal sealed class TextException(int line, string problem) : FormatException($"line {line}: {problem}")
 {
     /// <summary>The line number, starting at 1.</summary>
     public int Line { get; } = line;

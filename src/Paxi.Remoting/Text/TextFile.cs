@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 
 namespace Paxi.Actors.Configuration;
@@ -6,8 +5,7 @@ namespace Paxi.Actors.Configuration;
 /// <summary>
 /// Reads a small text file completely with <see cref="TextLines"/>, and normalizes its line breaks to LF.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TextFile
+internal static class TextFile
 {
     /// <summary>The maximum size of a file.</summary>
     public const int MaxBytes = 16 << 20;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using System.Text.Unicode;
 
@@ -11,8 +10,7 @@ namespace Paxi.Actors.Configuration;
 /// </summary>
 /// <param name="stream">The input, which is read once and is not closed.</param>
 /// <param name="longestLine">The maximum length of a line, in bytes of UTF-8.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TextLines(Stream stream, int longestLine)
+internal sealed class TextLines(Stream stream, int longestLine)
 {
     private const int Piece = 1 << 14;
     private const int MaxMarkLength = 4;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
@@ -26,8 +25,7 @@ namespace Paxi.Actors.Links;
 /// Thread-safe. Standalone clients use it too, with the configured addresses. A node's own address resolves to its
 /// local actors.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AkkaTransport : ITransport, IClientTransport
+internal sealed class AkkaTransport : ITransport, IClientTransport
 {
     private const int MaxOthers = 256;
 

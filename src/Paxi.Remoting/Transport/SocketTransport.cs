@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
@@ -33,7 +32,6 @@ namespace Paxi.Actors.Remoting;
 /// <see cref="SocketConnection"/> then sends and receives the frames.
 /// </remarks>
 [SuppressMessage("Reliability", "CA1001", Justification = "Akka calls Shutdown, which closes the listener.")]
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SocketTransport : Transport
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);

@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Checks;
 /// is in the final state of every replica.
 /// </summary>
 /// <param name="model">Follows the decided commands.</param>
-public sealed class AcknowledgedWriteCheck(StoreModel model) : Check
+internal sealed class AcknowledgedWriteCheck(StoreModel model) : Check
 {
     private readonly Dictionary<UInt128, int> _acknowledged = [];
 

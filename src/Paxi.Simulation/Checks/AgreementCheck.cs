@@ -6,7 +6,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that no two replicas decide different commands for a slot, and that no replica changes a decision, even
 /// across a restart. Executing a slot counts as deciding it.
 /// </summary>
-public sealed class AgreementCheck : Check
+internal sealed class AgreementCheck : Check
 {
     private readonly Dictionary<(string Log, long Slot), (BatchView Batch, ReplicaId By)> _decided = [];
 

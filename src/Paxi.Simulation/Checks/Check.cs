@@ -19,7 +19,7 @@ public sealed record Violation(string Check, string Source, string Message, Time
 }
 
 /// <summary>A run violated a property. It is thrown so that no caller can overlook it.</summary>
-public sealed class ViolationException(Violation violation) : Exception(violation.ToString())
+internal sealed class ViolationException(Violation violation) : Exception(violation.ToString())
 {
     public Violation Violation { get; } = violation;
 }
@@ -79,7 +79,7 @@ public abstract class Check
     /// Reports what the slot changed in the replica's state machine; called after
     /// <see cref="Executed(ReplicaId, string, long, BatchView)"/>.
     /// </summary>
-    public virtual void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects) { }
+    internal virtual void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects) { }
 
     /// <summary>
     /// Called when a replica has restored a snapshot that covers all slots up to and including <paramref name="slot"/>.
@@ -143,7 +143,7 @@ public abstract class Check
 
     /// <summary>Called when the faults have ended and all replicas are quiescent.</summary>
     /// <param name="states">In the order of the replicas.</param>
-    public virtual void Converged(IReadOnlyList<FinalState> states) { }
+    internal virtual void Converged(IReadOnlyList<FinalState> states) { }
 
     internal void Attach(CheckSuite suite) => _suite = suite;
 

@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Checks;
 
 /// <content>Forwards the events of instances (as in EPaxos) and of multi-version registers to all checks.</content>
-public sealed partial class CheckSuite
+internal sealed partial class CheckSuite
 {
     /// <inheritdoc cref="Check.Holds(ReplicaId, string, IReadOnlyCollection{RegisterVersion})"/>
     public void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings)

@@ -10,7 +10,7 @@ namespace Paxi.TestKit.Checks;
 /// <summary>
 /// All checks of a run. The run consults the suite after every step and stops at the first violation.
 /// </summary>
-public sealed partial class CheckSuite
+internal sealed partial class CheckSuite
 {
     private readonly Func<TimeSpan> _now;
     private Check[] _checks;

@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Checks;
 /// The position of a read matters only to its client, and the linearizability check covers that.
 /// </summary>
 /// <param name="book">Determines which instances conflict.</param>
-public sealed class ConflictOrderCheck(InstanceBook book) : Check
+internal sealed class ConflictOrderCheck(InstanceBook book) : Check
 {
     private readonly SortedDictionary<ReplicaId, Places> _executed = [];
 

@@ -4,14 +4,14 @@ namespace Paxi.TestKit.Checks;
 /// Checks that once the faults have ended and everything decided is executed, the state machines of all replicas are
 /// equal byte for byte. They must also equal a reference that executed the decided commands once and never crashed.
 /// </summary>
-public sealed class ConvergenceCheck : Check
+internal sealed class ConvergenceCheck : Check
 {
     public override string Name => "states equal";
 
     public override string Source =>
         "Schneider, Implementing Fault-Tolerant Services (1990), section 2: replica coordination";
 
-    public override void Converged(IReadOnlyList<FinalState> states)
+    internal override void Converged(IReadOnlyList<FinalState> states)
     {
         foreach (var state in states)
         {

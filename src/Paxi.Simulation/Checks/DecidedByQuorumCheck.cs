@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Checks;
 /// ballot needs a fast quorum.
 /// </summary>
 /// <param name="book">Votes count in the epoch in which the acceptor gave them.</param>
-public sealed class DecidedByQuorumCheck(EpochBook book) : Check
+internal sealed class DecidedByQuorumCheck(EpochBook book) : Check
 {
     private readonly Dictionary<(string Log, long Slot), Slot> _slots = [];
     private readonly FastBallots _fast = new();

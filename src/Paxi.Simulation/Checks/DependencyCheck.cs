@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Checks;
 /// Otherwise their order would be undefined.
 /// </summary>
 /// <param name="book">Determines which instances conflict.</param>
-public sealed class DependencyCheck(InstanceBook book) : Check
+internal sealed class DependencyCheck(InstanceBook book) : Check
 {
     private readonly HashSet<Instance> _seen = [];
 

@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that all replicas agree on the voters of each epoch and on the quorums of logs that have their own, and that
 /// no replica returns to an earlier epoch.
 /// </summary>
-public sealed class EpochCheck(EpochBook book) : Check
+internal sealed class EpochCheck(EpochBook book) : Check
 {
     public override string Name => "epochs agree";
 

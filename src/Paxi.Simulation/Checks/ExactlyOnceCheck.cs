@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Checks;
 /// identified by its session and sequence number. Also checks that a slot has the same effects on every replica, since
 /// sessions are part of the replicated state.
 /// </summary>
-public sealed class ExactlyOnceCheck : Check
+internal sealed class ExactlyOnceCheck : Check
 {
     private readonly HashSet<(ulong Session, long Sequence)> _done = [];
 
@@ -19,7 +19,7 @@ public sealed class ExactlyOnceCheck : Check
         "Lee et al., Implementing Linearizability at Large Scale and Low Latency (SOSP 2015), section 3: "
         + "exactly-once semantics";
 
-    public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
+    internal override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
         if (effects.IsFirst)
         {

@@ -6,7 +6,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that each replica executes slots in order, without gaps or repeats, from the start of the log or from its
 /// snapshot. So every replica has always executed a prefix of the same sequence.
 /// </summary>
-public sealed class ExecutedPrefixCheck : Check
+internal sealed class ExecutedPrefixCheck : Check
 {
     private readonly SortedDictionary<ReplicaId, Dictionary<string, long>> _executed = [];
     private readonly Dictionary<string, long> _first = [];

@@ -14,7 +14,7 @@ namespace Paxi.TestKit.Checks;
 /// which executes each command once, in order, and never crashes. Every replica must converge to that reference. A
 /// protocol must report a slot as executed before it takes a snapshot that covers it.
 /// </summary>
-public sealed class ExecutionLedger
+internal sealed class ExecutionLedger
 {
     /// <summary>
     /// A protocol that never reports executed slots is not tracked. This many effects are kept until that is clear.

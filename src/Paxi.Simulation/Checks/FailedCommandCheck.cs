@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Checks;
 /// reported as one, and everything else must be reported as unknown.
 /// </summary>
 /// <param name="model">Follows the decided commands.</param>
-public sealed class FailedCommandCheck(StoreModel model) : Check
+internal sealed class FailedCommandCheck(StoreModel model) : Check
 {
     private readonly Dictionary<UInt128, Operation> _failed = [];
 
@@ -53,7 +53,7 @@ public sealed class FailedCommandCheck(StoreModel model) : Check
         }
     }
 
-    public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
+    internal override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
         foreach (var body in effects.IsFirst && _failed.Count > 0 ? effects.Bodies : [])
         {

@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Checks;
 /// commit even across a restart, and that only committed instances are executed.
 /// </summary>
 /// <param name="book">Records the committed instances.</param>
-public sealed class InstanceAgreementCheck(InstanceBook book) : Check
+internal sealed class InstanceAgreementCheck(InstanceBook book) : Check
 {
     public override string Name => "instances agree";
 

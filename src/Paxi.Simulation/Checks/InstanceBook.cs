@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Checks;
 
 /// <summary>Records the instances (as in EPaxos) that any replica has committed, and finds their conflicts.</summary>
 /// <param name="machine">Determines which commands conflict. It executes nothing.</param>
-public sealed class InstanceBook(IStateMachine machine)
+internal sealed class InstanceBook(IStateMachine machine)
 {
     private readonly Dictionary<Instance, CommittedInstance> _committed = [];
 
@@ -116,7 +116,7 @@ public sealed class InstanceBook(IStateMachine machine)
 }
 
 /// <summary>An instance as it was committed first.</summary>
-public sealed class CommittedInstance
+internal sealed class CommittedInstance
 {
     internal CommittedInstance(ReplicaId by, Instance instance, BatchView batch, InstanceSet dependencies,
         List<(byte[] Body, bool IsRead)> commands) =>

@@ -10,7 +10,7 @@ namespace Paxi.TestKit.Checks;
 /// that its dependencies include those of the votes.
 /// </summary>
 /// <param name="book">Votes count in the epoch in which they were given.</param>
-public sealed class InstanceVotesCheck(EpochBook book) : Check
+internal sealed class InstanceVotesCheck(EpochBook book) : Check
 {
     private readonly Dictionary<Instance, List<Vote>> _votes = [];
     private readonly HashSet<Instance> _committed = [];

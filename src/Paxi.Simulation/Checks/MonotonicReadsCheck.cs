@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Checks;
 /// operations. Reads in the mode <see cref="ReadMode.Any"/> are not checked.
 /// </summary>
 /// <param name="model">Orders the versions.</param>
-public sealed class MonotonicReadsCheck(StoreModel model) : Check
+internal sealed class MonotonicReadsCheck(StoreModel model) : Check
 {
     private readonly Dictionary<(long Client, string Key), (int Version, Operation What)> _seen = [];
 

@@ -14,7 +14,7 @@ namespace Paxi.TestKit.Checks;
 /// replica.
 /// </param>
 /// <param name="IsFirst">No replica has executed this slot before.</param>
-public sealed record SlotEffects(IReadOnlyList<UInt128> Bodies, IReadOnlyList<UInt128> First, bool IsFirst);
+internal sealed record SlotEffects(IReadOnlyList<UInt128> Bodies, IReadOnlyList<UInt128> First, bool IsFirst);
 
 /// <summary>Describes a replica's state machine after it was restored from a snapshot.</summary>
 /// <param name="Effects">A digest of every command that ever took effect in it, in their order.</param>
@@ -41,4 +41,4 @@ public sealed record ClientAnswer(Operation Operation, ReadMode Mode, UInt128 Bo
 /// The snapshot of a state machine that executed the decided commands once, in order, and never crashed; null when
 /// commands are not observed.
 /// </param>
-public sealed record FinalState(ReplicaId Replica, ReadOnlyMemory<byte> Snapshot, ReadOnlyMemory<byte>? Expected);
+internal sealed record FinalState(ReplicaId Replica, ReadOnlyMemory<byte> Snapshot, ReadOnlyMemory<byte>? Expected);

@@ -6,7 +6,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that only its owner leads a ballot, and only once. After a restart, a replica must not lead again with a
 /// ballot that it has led before.
 /// </summary>
-public sealed class OneLeaderPerBallotCheck : Check
+internal sealed class OneLeaderPerBallotCheck : Check
 {
     private readonly Dictionary<(string Log, Ballot Ballot), ReplicaId> _leaders = [];
 

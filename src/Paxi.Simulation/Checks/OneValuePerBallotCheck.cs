@@ -7,7 +7,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that at most one command is voted for in each slot and ballot. In a fast ballot, each acceptor may vote for
 /// at most one.
 /// </summary>
-public sealed class OneValuePerBallotCheck : Check
+internal sealed class OneValuePerBallotCheck : Check
 {
     private readonly Dictionary<(string Log, long Slot, Ballot Ballot, ReplicaId? Acceptor),
         (BatchView Batch, ReplicaId By)> _voted = [];

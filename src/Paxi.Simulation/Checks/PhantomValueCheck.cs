@@ -9,14 +9,14 @@ namespace Paxi.TestKit.Checks;
 /// one.
 /// </summary>
 /// <param name="model">Knows what the clients issued.</param>
-public sealed class PhantomValueCheck(StoreModel model) : Check
+internal sealed class PhantomValueCheck(StoreModel model) : Check
 {
     public override string Name => "no phantom values";
 
     public override string Source =>
         "Lamport, Paxos Made Simple (2001), section 2.1: only a value that has been proposed may be chosen";
 
-    public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
+    internal override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
         if (model.Strangers > 0)
         {

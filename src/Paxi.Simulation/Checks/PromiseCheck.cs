@@ -5,7 +5,7 @@ namespace Paxi.TestKit.Checks;
 /// <summary>
 /// Checks that an acceptor's promise never decreases, even across a restart, and that it never votes below its promise.
 /// </summary>
-public sealed class PromiseCheck : Check
+internal sealed class PromiseCheck : Check
 {
     private readonly Dictionary<(ReplicaId Replica, string Log), Ballot> _promised = [];
 

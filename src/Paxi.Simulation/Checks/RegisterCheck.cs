@@ -11,7 +11,7 @@ namespace Paxi.TestKit.Checks;
 /// </summary>
 /// <param name="book">The voters and quorums of each epoch.</param>
 /// <param name="isLinearizable">If false, replies may come from any replica and are not checked.</param>
-public sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
+internal sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
 {
     private readonly HashSet<ReplicaId> _lost = [];
 

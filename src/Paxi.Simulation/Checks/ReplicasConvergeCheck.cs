@@ -10,7 +10,7 @@ namespace Paxi.TestKit.Checks;
 /// replica holds any if registers are partitioned. The run calls it at its end.
 /// </summary>
 /// <param name="book">The voters, and the registers that have their own replica sets.</param>
-public sealed class ReplicasConvergeCheck(EpochBook book) : Check
+internal sealed class ReplicasConvergeCheck(EpochBook book) : Check
 {
     private readonly SortedDictionary<string, SortedDictionary<ReplicaId, RegisterVersion[]>> _held =
         new(StringComparer.Ordinal);

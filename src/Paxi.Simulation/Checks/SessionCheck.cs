@@ -12,7 +12,7 @@ namespace Paxi.TestKit.Checks;
 /// <param name="guarantee">The guarantee to check.</param>
 /// <param name="order">The order of versions inferred from all clients' reads. A run's checks share it.</param>
 /// <param name="model">Knows what the clients issued.</param>
-public sealed class SessionCheck(SessionGuarantees guarantee, VersionOrder order, StoreModel model) : Check
+internal sealed class SessionCheck(SessionGuarantees guarantee, VersionOrder order, StoreModel model) : Check
 {
     private readonly Dictionary<(long Client, string Key), (string Value, Operation What)> _seen = [];
 

@@ -11,7 +11,7 @@ namespace Paxi.TestKit.Checks;
 /// </summary>
 /// <param name="book">The voters of each epoch.</param>
 /// <param name="placed">Tracks the owners, and the versions that each replica has reported since it started.</param>
-public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) : Check
+internal sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) : Check
 {
     private readonly SortedDictionary<string, Register> _registers = new(StringComparer.Ordinal);
     private readonly Dictionary<UInt128, string?> _issued = [];

@@ -6,7 +6,7 @@ namespace Paxi.TestKit.Checks;
 /// Checks that a snapshot restores exactly what it claims to cover: the effects of all commands up to its slot, and
 /// nothing else.
 /// </summary>
-public sealed class SnapshotCheck : Check
+internal sealed class SnapshotCheck : Check
 {
     public override string Name => "snapshots";
 

@@ -7,13 +7,13 @@ namespace Paxi.TestKit.Checks;
 /// <param name="Swapped">For a compare-and-set: whether it wrote.</param>
 /// <param name="Key">The key.</param>
 /// <param name="Version">The version that the key has after it.</param>
-public readonly record struct ModelResult(string Key, string? Found, bool Swapped, int Version);
+internal readonly record struct ModelResult(string Key, string? Found, bool Swapped, int Version);
 
 /// <summary>
 /// A minimal model of the key-value store that follows the commands as they take effect. It is an independent
 /// implementation of their meaning. A value that is issued only once identifies a version of its key.
 /// </summary>
-public sealed class StoreModel
+internal sealed class StoreModel
 {
     private readonly Dictionary<UInt128, Operation> _issued = [];
     private readonly HashSet<(string Key, string Value)> _values = [];

@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Checks;
 /// transaction may hold a few times the bytes of the largest, plus a small amount per slot. An object's own new
 /// state is not counted, because only one slot has it.
 /// </summary>
-public sealed class TransactionBytesCheck : Check
+internal sealed class TransactionBytesCheck : Check
 {
     /// <summary>A commit, and up to three holds and releases that carry the command.</summary>
     private const int Copies = 4;

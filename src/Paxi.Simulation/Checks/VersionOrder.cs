@@ -6,7 +6,7 @@ namespace Paxi.TestKit.Checks;
 /// The order of a key's versions, inferred from the reads of clients that are guaranteed never to go back. Each value
 /// is written once and so identifies a version.
 /// </summary>
-public sealed class VersionOrder
+internal sealed class VersionOrder
 {
     private readonly Dictionary<(string Key, string Value), Dictionary<string, Operation>> _later = [];
 

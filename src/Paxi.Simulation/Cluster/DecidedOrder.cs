@@ -7,7 +7,7 @@ namespace Paxi.TestKit.Simulation;
 /// over all orders may reach its limits. If an order of all operations respects real time and reproduces every reply,
 /// the history is linearizable, wherever that order came from. It never proves that a history is not linearizable.
 /// </summary>
-public sealed class DecidedOrder
+internal sealed class DecidedOrder
 {
     private readonly Dictionary<UInt128, List<int>> _issued = [];
     private readonly List<(UInt128 Body, long Time)> _effects = [];

@@ -177,7 +177,7 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>The highest <see cref="Epoch.Level"/> that the other replicas offer from their next start.</summary>
     internal int SupportedLevel { get => field == 0 ? _options.SupportedLevel : field; set; }
 
-    public CheckSuite Checks { get; }
+    internal CheckSuite Checks { get; }
 
     /// <summary>
     /// The failures for which <see cref="Dispose"/> does not throw. Paxi's own test projects set the switch, so that a
@@ -197,12 +197,12 @@ public sealed class SimulatedCluster : IDisposable
         : null;
 
     /// <summary>The record of which commands took effect on which replicas.</summary>
-    public ExecutionLedger Ledger { get; }
+    internal ExecutionLedger Ledger { get; }
 
     internal KeyLives Lives { get; }
 
     /// <summary>The model of the key-value store, which follows the commands as they take effect.</summary>
-    public StoreModel Model { get; } = new();
+    internal StoreModel Model { get; } = new();
 
     internal UnmodelledKeys Unmodelled { get; } = new();
 
@@ -210,13 +210,13 @@ public sealed class SimulatedCluster : IDisposable
     public HistoryRecorder History { get; }
 
     /// <summary>The order in which the commands of the history took effect.</summary>
-    public DecidedOrder Order { get; } = new();
+    internal DecidedOrder Order { get; } = new();
 
     /// <summary>Checks that the registers of all replicas converge, if the protocol guarantees that.</summary>
-    public ReplicasConvergeCheck Convergence { get; }
+    internal ReplicasConvergeCheck Convergence { get; }
 
     /// <summary>Checks that concurrent versions survive, if the protocol keeps siblings.</summary>
-    public SiblingsCheck Siblings { get; }
+    internal SiblingsCheck Siblings { get; }
 
     /// <summary>
     /// Checks the custom state machine of the options, if the protocol orders its commands. Otherwise null.
@@ -254,7 +254,7 @@ public sealed class SimulatedCluster : IDisposable
     internal Ballot BallotOf(string log) => _leaders.GetValueOrDefault(log).Ballot;
 
     /// <summary>Called at each step that a replica reports, before it goes on.</summary>
-    public event Action<Moment, ReplicaId>? Stepped;
+    internal event Action<Moment, ReplicaId>? Stepped;
 
     /// <summary>
     /// Raised after <see cref="Stepped"/> when a replica has won phase 1, which is far rarer than other steps.
@@ -381,7 +381,7 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>Asks a replica to change the placement rules.</summary>
     /// <returns>A list that receives the result when it arrives.</returns>
-    public IReadOnlyList<ChangeEnded> ChangePlacement(ReplicaId at, Placement placement)
+    internal IReadOnlyList<ChangeEnded> ChangePlacement(ReplicaId at, Placement placement)
     {
         var answers = new List<ChangeEnded>();
         World.Adopt();

@@ -8,7 +8,7 @@ using Paxi.Simulation.Runs;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>Implements <c>paxi simulate</c>: runs many seeds, one world per core, and reports the results.</summary>
-public static class SimulateCommand
+internal static class SimulateCommand
 {
     /// <summary>Every seed passed.</summary>
     public const int Good = 0;

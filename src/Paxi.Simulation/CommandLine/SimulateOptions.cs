@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>The options of <c>paxi simulate</c>.</summary>
-public sealed record SimulateOptions
+internal sealed record SimulateOptions
 {
     internal const string DefaultWorkload = "keys";
 
@@ -130,4 +130,4 @@ public sealed record SimulateOptions
 }
 
 /// <summary>The progress of a simulation.</summary>
-public readonly record struct SimulateProgress(int Done, int Total, int Failed);
+internal readonly record struct SimulateProgress(int Done, int Total, int Failed);

@@ -5,7 +5,7 @@ using Paxi.Simulation.FaultPlans;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>Faults with several stages that follow the leader.</summary>
-public sealed partial class FaultInjector
+internal sealed partial class FaultInjector
 {
     /// <summary>How often the leader's followers restart while a competing proposer seeks election.</summary>
     private const int Restarts = 3;

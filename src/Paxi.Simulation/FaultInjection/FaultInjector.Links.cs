@@ -5,7 +5,7 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>Injects the faults that cut links or make them lose messages.</summary>
-public sealed partial class FaultInjector
+internal sealed partial class FaultInjector
 {
     private void CountAndCutLinks(
         FaultEvent fault, ImmutableArray<ReplicaId> side, ImmutableArray<ReplicaId> others, CutDirection direction)

@@ -5,7 +5,7 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>Injects the faults of machines: crashes, pauses, disk faults and clock faults.</summary>
-public sealed partial class FaultInjector
+internal sealed partial class FaultInjector
 {
     /// <summary>
     /// How long a suspended machine receives nothing from its peers, as a multiple of the suspension.

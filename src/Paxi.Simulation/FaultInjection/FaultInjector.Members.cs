@@ -4,7 +4,7 @@ using Paxi.Actors.Epochs;
 namespace Paxi.TestKit.Simulation;
 
 /// <content>Injects changes of the membership and of the placement rules.</content>
-public sealed partial class FaultInjector
+internal sealed partial class FaultInjector
 {
     /// <summary>The delay before retrying a change that was refused, or that found no running voter.</summary>
     private static readonly TimeSpan s_again = TimeSpan.FromMilliseconds(250);

@@ -12,7 +12,7 @@ namespace Paxi.TestKit.Simulation;
 /// Applies the faults of a plan to a cluster at their times, until it is told to heal. Faults may overlap: a replica
 /// that two crashes hold down restarts when the later one ends, and likewise for a link that two partitions cut.
 /// </summary>
-public sealed partial class FaultInjector
+internal sealed partial class FaultInjector
 {
     /// <summary>A fault waits for its <see cref="Moment"/> this long, or for its duration if that is longer.</summary>
     private static readonly TimeSpan MomentTimeout = TimeSpan.FromSeconds(2);

@@ -4,7 +4,7 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>The steady state of the links and disks of a run.</summary>
-public sealed record Conditions
+internal sealed record Conditions
 {
     /// <summary>How long a message takes.</summary>
     public required DelayDistribution Delay { get; init; }

@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Simulation;
 /// One fault of a plan: it begins at <paramref name="At"/> and ends by itself after <paramref name="For"/>, both in
 /// virtual time.
 /// </summary>
-public abstract record FaultEvent(TimeSpan At, TimeSpan For)
+internal abstract record FaultEvent(TimeSpan At, TimeSpan For)
 {
     /// <summary>The family, as in <c>--faults crash,partition</c>.</summary>
     public abstract string Kind { get; }
@@ -41,7 +41,7 @@ public abstract record FaultEvent(TimeSpan At, TimeSpan For)
 /// <param name="Target">The replica that crashes.</param>
 /// <param name="TearsLastWrite">Whether the disk keeps part of the pending write. Recovery must detect it.</param>
 /// <param name="After">The step after which it dies.</param>
-public sealed record CrashEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool TearsLastWrite, Moment After)
+internal sealed record CrashEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool TearsLastWrite, Moment After)
     : FaultEvent(At, For)
 {
     public override string Kind => "crash";
@@ -52,7 +52,7 @@ public sealed record CrashEvent(TimeSpan At, TimeSpan For, FaultTarget Target, b
 
 /// <summary>Several replicas, or all, die at the same instant: a power cut.</summary>
 /// <param name="Stagger">They start again one after another, this much apart.</param>
-public sealed record PowerCutEvent(TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Replicas, TimeSpan Stagger)
+internal sealed record PowerCutEvent(TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Replicas, TimeSpan Stagger)
     : FaultEvent(At, For)
 {
     public override string Kind => "crash";
@@ -64,7 +64,7 @@ public sealed record PowerCutEvent(TimeSpan At, TimeSpan For, ImmutableArray<Rep
 /// <summary>Repeated rolling restarts, with little work between them.</summary>
 /// <param name="Every">The time between one replica's stop and the next one's.</param>
 /// <param name="Away">How long each is down.</param>
-public sealed record RestartsEvent(TimeSpan At, TimeSpan For, TimeSpan Every, TimeSpan Away) : FaultEvent(At, For)
+internal sealed record RestartsEvent(TimeSpan At, TimeSpan For, TimeSpan Every, TimeSpan Away) : FaultEvent(At, For)
 {
     public override string Kind => "crash";
 
@@ -76,7 +76,7 @@ public sealed record RestartsEvent(TimeSpan At, TimeSpan For, TimeSpan Every, Ti
 /// The replica pauses, as in a long garbage collection or a stopped process, and then continues. Its clock keeps
 /// running.
 /// </summary>
-public sealed record PauseEvent(TimeSpan At, TimeSpan For, FaultTarget Target, Moment After) : FaultEvent(At, For)
+internal sealed record PauseEvent(TimeSpan At, TimeSpan For, FaultTarget Target, Moment After) : FaultEvent(At, For)
 {
     public override string Kind => "pause";
 
@@ -87,7 +87,7 @@ public sealed record PauseEvent(TimeSpan At, TimeSpan For, FaultTarget Target, M
 /// The replica's machine and its clock both stop, as when a hypervisor pauses or migrates it, so the replica does not
 /// know that time has passed. No lease is safe under this fault.
 /// </summary>
-public sealed record SuspendEvent(TimeSpan At, TimeSpan For, FaultTarget Target, Moment After) : FaultEvent(At, For)
+internal sealed record SuspendEvent(TimeSpan At, TimeSpan For, FaultTarget Target, Moment After) : FaultEvent(At, For)
 {
     public override string Kind => FaultPlan.Suspensions;
 
@@ -95,7 +95,7 @@ public sealed record SuspendEvent(TimeSpan At, TimeSpan For, FaultTarget Target,
 }
 
 /// <summary>Which way a cut goes.</summary>
-public enum CutDirection : byte
+internal enum CutDirection : byte
 {
     Both,
 
@@ -109,7 +109,7 @@ public enum CutDirection : byte
 /// <summary>A network partition between two sides, in one direction or both.</summary>
 /// <param name="Side">The first side.</param>
 /// <param name="Others">The second side. Replicas on neither side are not affected.</param>
-public sealed record PartitionEvent(
+internal sealed record PartitionEvent(
     TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Side, ImmutableArray<ReplicaId> Others, CutDirection Direction)
     : FaultEvent(At, For)
 {
@@ -127,7 +127,7 @@ public sealed record PartitionEvent(
 
 /// <summary>The leader and a few others are cut off from the rest.</summary>
 /// <param name="Companions">On the leader's side, besides the leader.</param>
-public sealed record LeaderPartitionEvent(
+internal sealed record LeaderPartitionEvent(
     TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Companions, CutDirection Direction) : FaultEvent(At, For)
 {
     public override string Kind => Direction == CutDirection.Both ? "partition" : "oneway";
@@ -150,7 +150,7 @@ public sealed record LeaderPartitionEvent(
 /// Whether the replicas that hear the leader restart together repeatedly. What they granted to the leader must survive
 /// this, although the competitors ask for their votes.
 /// </param>
-public sealed record RivalEvent(TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Rivals, bool Restart)
+internal sealed record RivalEvent(TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Rivals, bool Restart)
     : FaultEvent(At, For)
 {
     public override string Kind => "partition";
@@ -163,7 +163,7 @@ public sealed record RivalEvent(TimeSpan At, TimeSpan For, ImmutableArray<Replic
 
 /// <summary>The links to and from a replica lose many of their messages.</summary>
 /// <param name="Loss">The probability that a message is lost.</param>
-public sealed record FlakyEvent(TimeSpan At, TimeSpan For, FaultTarget Target, double Loss) : FaultEvent(At, For)
+internal sealed record FlakyEvent(TimeSpan At, TimeSpan For, FaultTarget Target, double Loss) : FaultEvent(At, For)
 {
     public override string Kind => "loss";
 
@@ -182,7 +182,7 @@ public sealed record FlakyEvent(TimeSpan At, TimeSpan For, FaultTarget Target, d
 /// <param name="Away">How long that leader is dead or cut off then.</param>
 /// <param name="Spared">Replicas that hear everything.</param>
 /// <param name="Crashes">True if the leader crashes, and false if it is cut off.</param>
-public sealed record GapsEvent(
+internal sealed record GapsEvent(
     TimeSpan At, TimeSpan For, TimeSpan Flicker, double Loss, TimeSpan Away, ImmutableArray<ReplicaId> Spared,
     bool Crashes) : FaultEvent(At, For)
 {
@@ -196,7 +196,7 @@ public sealed record GapsEvent(
 }
 
 /// <summary>The link holds its messages back and lets them go when the fault ends.</summary>
-public sealed record ClogEvent(TimeSpan At, TimeSpan For, FaultTarget From, FaultTarget To) : FaultEvent(At, For)
+internal sealed record ClogEvent(TimeSpan At, TimeSpan For, FaultTarget From, FaultTarget To) : FaultEvent(At, For)
 {
     public override string Kind => "clog";
 
@@ -204,7 +204,7 @@ public sealed record ClogEvent(TimeSpan At, TimeSpan For, FaultTarget From, Faul
 }
 
 /// <summary>The replica's disk takes this much longer for each sync.</summary>
-public sealed record SlowDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target, TimeSpan Delay) : FaultEvent(At, For)
+internal sealed record SlowDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target, TimeSpan Delay) : FaultEvent(At, For)
 {
     public override string Kind => "slowdisk";
 
@@ -217,7 +217,7 @@ public sealed record SlowDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target
 /// The replica's disk fails every write; the replica stops answering, and is started again on the same disk when the
 /// fault ends.
 /// </summary>
-public sealed record DiskFailureEvent(TimeSpan At, TimeSpan For, FaultTarget Target) : FaultEvent(At, For)
+internal sealed record DiskFailureEvent(TimeSpan At, TimeSpan For, FaultTarget Target) : FaultEvent(At, For)
 {
     public override string Kind => "diskfail";
 
@@ -234,7 +234,7 @@ public sealed record DiskFailureEvent(TimeSpan At, TimeSpan For, FaultTarget Tar
 /// True if it is replaced at once. Otherwise the empty replica first runs for the same duration as if nothing had
 /// happened.
 /// </param>
-public sealed record LostDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool IsNoticed) : FaultEvent(At, For)
+internal sealed record LostDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool IsNoticed) : FaultEvent(At, For)
 {
     public override string Kind => FaultPlan.LostDisks;
 
@@ -248,7 +248,7 @@ public sealed record LostDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target
 /// <param name="Target">The replica to damage, unless an earlier fault has already chosen one.</param>
 /// <param name="InSnapshot">True for a part of the snapshot, false for an entry of the log.</param>
 /// <param name="Restarts">The replica crashes at once, so its memory cannot repair the record.</param>
-public sealed record CorruptionEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool InSnapshot, bool Restarts)
+internal sealed record CorruptionEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool InSnapshot, bool Restarts)
     : FaultEvent(At, For)
 {
     public override string Kind => FaultPlan.Corruption;
@@ -264,7 +264,7 @@ public sealed record CorruptionEvent(TimeSpan At, TimeSpan For, FaultTarget Targ
 /// </summary>
 /// <param name="For">How long the replica is down for each change of disks.</param>
 /// <param name="Moves">The replica moves to another address with its disk, and the copy is the one left behind.</param>
-public sealed record DiskCopyEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool Moves) : FaultEvent(At, For)
+internal sealed record DiskCopyEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool Moves) : FaultEvent(At, For)
 {
     public override string Kind => Moves ? FaultPlan.DuplicateDisks : FaultPlan.OldDisks;
 
@@ -274,7 +274,7 @@ public sealed record DiskCopyEvent(TimeSpan At, TimeSpan For, FaultTarget Target
 }
 
 /// <summary>The replica's clock jumps and drifts. The drift ends when the fault ends.</summary>
-public sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, long DriftPartsPerMillion, TimeSpan Step)
+internal sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, long DriftPartsPerMillion, TimeSpan Step)
     : FaultEvent(At, For)
 {
     public override string Kind => "clock";
@@ -284,7 +284,7 @@ public sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, l
 }
 
 /// <summary>How the members change.</summary>
-public enum MembersChange : byte
+internal enum MembersChange : byte
 {
     /// <summary>A zone of spare replicas starts, catches up, and joins the voters.</summary>
     ZoneJoins,
@@ -316,7 +316,7 @@ public enum MembersChange : byte
 /// <param name="For">How long the change is retried, and how long a removed replica is down or cut off.</param>
 /// <param name="Replica">The replica that leaves, or whose zone leaves. Ignored when a zone joins.</param>
 /// <param name="Returns">Whether the removed replicas are added again when the duration has passed.</param>
-public sealed record MembersEvent(TimeSpan At, TimeSpan For, MembersChange Change, ReplicaId Replica, bool Returns)
+internal sealed record MembersEvent(TimeSpan At, TimeSpan For, MembersChange Change, ReplicaId Replica, bool Returns)
     : FaultEvent(At, For)
 {
     public override string Kind =>

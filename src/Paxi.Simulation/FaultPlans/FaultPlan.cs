@@ -6,7 +6,7 @@ using Paxi.Simulation.FaultPlans;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>What a run emphasizes. It shapes the workload, the faults and the settings together.</summary>
-public enum RunFocus : byte
+internal enum RunFocus : byte
 {
     None,
 
@@ -29,7 +29,7 @@ public enum RunFocus : byte
 /// <param name="Conditions">Links and disks.</param>
 /// <param name="Events">The faults, sorted by start time.</param>
 /// <param name="Settings">HOCON, the content of a section <c>paxi</c>.</param>
-public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent> Events, string Settings)
+internal sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent> Events, string Settings)
 {
     /// <summary>The family in which replicas join and leave.</summary>
     public const string Members = "members";

@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Simulation;
 /// <param name="Replica">
 /// Null for the leader. If each object has its own leader, this is the leader of any object.
 /// </param>
-public readonly record struct FaultTarget(ReplicaId? Replica)
+internal readonly record struct FaultTarget(ReplicaId? Replica)
 {
     public static readonly FaultTarget Leader;
 
@@ -20,7 +20,7 @@ public readonly record struct FaultTarget(ReplicaId? Replica)
 /// When a fault begins: at its scheduled time, or when its target next takes this step after that time. The fault
 /// strikes after the step and before the step is announced.
 /// </summary>
-public enum Moment : byte
+internal enum Moment : byte
 {
     AtOnce,
 

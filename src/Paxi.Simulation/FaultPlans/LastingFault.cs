@@ -5,7 +5,7 @@ using Paxi.Actors.Quorums;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>What stays broken when everything else heals.</summary>
-public enum LastingKind : byte
+internal enum LastingKind : byte
 {
     /// <summary>As many replicas are down as the quorums tolerate, possibly entire zones.</summary>
     Down,
@@ -38,7 +38,7 @@ public enum LastingKind : byte
 /// For <see cref="LastingKind.Down"/> and <see cref="LastingKind.Disk"/>, the possible victims in order. For a link,
 /// its sender and then its receiver. Otherwise one replica, which stands for its zone if a zone fails.
 /// </param>
-public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Candidates)
+internal sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Candidates)
 {
     /// <summary>
     /// The replica whose removal is requested then, or null. The others must serve afterwards, whether the removal

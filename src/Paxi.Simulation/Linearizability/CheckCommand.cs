@@ -8,7 +8,7 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>Implements <c>paxi check FILE [--json]</c>, which checks a history file for linearizability.</summary>
-public static class CheckCommand
+internal static class CheckCommand
 {
     /// <summary>The history is linearizable.</summary>
     public const int Linearizable = 0;

@@ -50,7 +50,7 @@ public sealed record CheckLimits
 /// fragment is impossible whether or not it took effect in it.
 /// </param>
 /// <param name="IsImpossible">True for the operation whose answer no order of the fragment explains.</param>
-public sealed record FragmentOperation(Operation Operation, bool IsOpen, bool IsImpossible);
+internal sealed record FragmentOperation(Operation Operation, bool IsOpen, bool IsImpossible);
 
 /// <summary>The outcome of a check.</summary>
 public sealed record CheckReport
@@ -83,7 +83,7 @@ public sealed record CheckReport
     /// For a violation, operations that contradict each other, sorted by start time. Their results depend on no other
     /// operation, so they prove that the history is not linearizable.
     /// </summary>
-    public IReadOnlyList<FragmentOperation> Fragment { get; init; } = [];
+    internal IReadOnlyList<FragmentOperation> Fragment { get; init; } = [];
 
     /// <summary>
     /// Whether the fragment is contradictory for every initial value of its key, so that earlier operations do not

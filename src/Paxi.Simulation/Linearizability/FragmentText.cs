@@ -4,7 +4,7 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>Formats a fragment: the few operations that prove a history not linearizable.</summary>
-public static class FragmentText
+internal static class FragmentText
 {
     /// <summary>
     /// Writes the fragment with one operation on each line, sorted by start time. Times are relative to the first

@@ -10,14 +10,14 @@ namespace Paxi.TestKit.Linearizability;
 /// <param name="Label">What it was, such as <c>partition {1.1} | {1.2, 1.3}</c>.</param>
 /// <param name="Start">Nanoseconds of the history's clock.</param>
 /// <param name="End">Nanoseconds of the history's clock, or null.</param>
-public sealed record FaultInterval(string Label, long Start, long? End);
+internal sealed record FaultInterval(string Label, long Start, long? End);
 
 /// <summary>
 /// Draws a violation as a self-contained HTML file. Each operation is a bar in its client's row, and the faults are
 /// above them. The contradictory fragment is in colour, and the operation that cannot be explained is red. The page
 /// follows the reader's light or dark theme.
 /// </summary>
-public static class HtmlPicture
+internal static class HtmlPicture
 {
     /// <summary>Writes the picture of a report with a fragment.</summary>
     /// <exception cref="IOException">The file cannot be written.</exception>

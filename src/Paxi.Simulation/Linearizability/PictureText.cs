@@ -5,7 +5,7 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>Escapes untrusted text for HTML and SVG, and estimates its width.</summary>
-public static class PictureText
+internal static class PictureText
 {
     private const double NarrowPixels = 6.3;
     private const double WidePixels = 12.5;

@@ -4,7 +4,7 @@ using Paxi.Simulation.Ports;
 namespace Paxi.TestKit;
 
 /// <summary>Finds unused TCP ports on the loopback interface.</summary>
-public static class FreePorts
+internal static class FreePorts
 {
     /// <summary>Processes with nearby IDs start far apart, so that one rarely follows another on its ports.</summary>
     private static readonly PortPool s_pool = new(start: Environment.ProcessId * 77L);

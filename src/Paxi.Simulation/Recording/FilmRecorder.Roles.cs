@@ -52,7 +52,7 @@ internal sealed partial class FilmRecorder
         Mark(StepKind.Execute, replica, $"executes slot {Number(slot)}{In(log)}", log, null, Number(slot),
             _executed = _subjects.Of(batch));
 
-    public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
+    internal override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
         _subjects.Learn(_executed ?? new Subject(), batch);
         _executed = null;

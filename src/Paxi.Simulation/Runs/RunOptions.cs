@@ -193,7 +193,7 @@ public sealed record RunOptions
     public TextWriter? Steps { get; init; }
 
     /// <summary>A plan to use in place of the seed's own, for example to repeat a run with fewer faults.</summary>
-    public FaultPlan? Plan { get; init; }
+    internal FaultPlan? Plan { get; init; }
 
     /// <summary>Stops the seed's workload after this many operations have begun.</summary>
     public int? StopAfter { get; init; }

@@ -9,9 +9,11 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>How a run ended.</summary>
 public sealed record RunReport
 {
+    internal RunReport(FaultPlan plan) => Plan = plan;
+
     public required RunOptions Options { get; init; }
 
-    public required FaultPlan Plan { get; init; }
+    internal FaultPlan Plan { get; }
 
     public required Workload Workload { get; init; }
 

@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Simulation;
 /// violates the same property. It is limited by wall-clock time, so its result may differ between machines. Read the
 /// shrunk run, but use the seed to reproduce the failure.
 /// </summary>
-public static class RunShrinker
+internal static class RunShrinker
 {
     /// <param name="protocol">The protocol of the failed run.</param>
     /// <param name="failed">The failed run.</param>

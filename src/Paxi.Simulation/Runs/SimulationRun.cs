@@ -98,7 +98,7 @@ public sealed class SimulationRun : IDisposable
     /// <exception cref="ArgumentException">
     /// <see cref="RunOptions.Settings"/> are wrong; the message is one line.
     /// </exception>
-    public static FaultPlan DrawPlan(IProtocol protocol, RunOptions options)
+    internal static FaultPlan DrawPlan(IProtocol protocol, RunOptions options)
     {
         ArgumentNullException.ThrowIfNull(protocol);
         ArgumentNullException.ThrowIfNull(options);
@@ -224,10 +224,9 @@ public sealed class SimulationRun : IDisposable
             _cluster.Coverage[Coverage.PlannedPrefix + family] = 1;
         }
 
-        return new RunReport
+        return new RunReport(_run.Plan)
         {
             Options = _run.Options,
-            Plan = _run.Plan,
             Workload = _run.Workload,
             Violation = _cluster.Checks.Violation,
             Undecided = _verdict.Undecided ?? _cluster.UncheckedInvariant,

@@ -54,7 +54,7 @@ internal sealed class Narrator : Check
         Detail(() => $"{replica} executes slot {Number(slot)}{In(log)}: {Show(batch)}");
 
     /// <summary>Learns the batch's text here too, because a slot may be decided without any message.</summary>
-    public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
+    internal override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
         Learn(batch);
         if (IsBrief && effects.IsFirst)

@@ -10,7 +10,7 @@ namespace Paxi.TestKit.Transcripts;
 /// Runs scenario files and compares their output with the recorded one. With <c>PAXI_TRANSCRIPTS=write</c> in the
 /// environment, the files are regenerated instead. Never edit the outputs by hand.
 /// </summary>
-public static class Transcript
+internal static class Transcript
 {
     private const string Variable = "PAXI_TRANSCRIPTS";
 

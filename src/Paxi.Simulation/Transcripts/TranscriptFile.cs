@@ -7,7 +7,7 @@ namespace Paxi.TestKit.Transcripts;
 /// <param name="Command">One line.</param>
 /// <param name="Output">The exact output, each line ended by a newline; empty if none is expected.</param>
 /// <param name="Line">The line number of the command, counted from 1.</param>
-public sealed record TranscriptStep(string Prose, string Command, string Output, int Line);
+internal sealed record TranscriptStep(string Prose, string Command, string Output, int Line);
 
 /// <summary>
 /// A scenario as text. Lines that begin with <c>#</c> and blank lines are prose; any other line is a command, followed
@@ -15,7 +15,7 @@ public sealed record TranscriptStep(string Prose, string Command, string Output,
 /// </summary>
 /// <param name="Steps">The commands, in order.</param>
 /// <param name="Rest">Prose after the last command.</param>
-public sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string Rest)
+internal sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string Rest)
 {
     private const string Rule = "----";
 
@@ -75,7 +75,7 @@ public sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string 
 
 /// <summary>A transcript that cannot be read or carried out.</summary>
 /// <param name="line">The line number, counted from 1.</param>
-public sealed class TranscriptException(int line, string message) : Exception($"line {line}: {message}")
+internal sealed class TranscriptException(int line, string message) : Exception($"line {line}: {message}")
 {
     public int Line { get; } = line;
 }

@@ -5,7 +5,7 @@ namespace Paxi.TestKit.World;
 /// <summary>
 /// The durable contents of a <see cref="SimulatedDisk"/> at one instant, like a snapshot of a volume.
 /// </summary>
-public sealed class DiskImage
+internal sealed class DiskImage
 {
     internal DiskImage(JournalWrite[] records) => Records = records;
 

@@ -41,7 +41,7 @@ public sealed record DiskOptions
 }
 
 /// <summary>Counters of a disk's activity. They show whether a run actually exercised its faults.</summary>
-public sealed record DiskCounters
+internal sealed record DiskCounters
 {
     /// <summary>Commits that were synced.</summary>
     public long Commits { get; internal set; }

@@ -4,7 +4,7 @@ namespace Paxi.TestKit.World;
 /// Thrown when work enters the simulation from another thread, for example through an Ask timeout, PipeTo, Task.Run,
 /// Task.Delay or real I/O. No seed can reproduce the timing of such work, so the run fails.
 /// </summary>
-public sealed class EscapedWorkException : Exception
+internal sealed class EscapedWorkException : Exception
 {
     public EscapedWorkException(string message)
         : base(message)

@@ -10,7 +10,7 @@ namespace Paxi.TestKit.World;
 /// <param name="Read">The time to read and process a message (t_i in the paper).</param>
 /// <param name="Write">The time to serialize a message once for all its receivers (t_o).</param>
 /// <param name="Card">The time that each incoming or outgoing copy takes at the network card (s_m / b).</param>
-public sealed record MessageCosts(TimeSpan Read, TimeSpan Write, TimeSpan Card);
+internal sealed record MessageCosts(TimeSpan Read, TimeSpan Write, TimeSpan Card);
 
 /// <summary>
 /// Models a replica's CPU, which processes incoming messages one at a time. Outgoing messages have priority, and delay

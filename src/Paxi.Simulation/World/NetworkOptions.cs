@@ -43,7 +43,7 @@ public sealed record NetworkOptions
     public bool Serializes { get; init; } = true;
 
     /// <summary>The processing costs of replicas that start from now on. With null, processing takes no time.</summary>
-    public MessageCosts? ReplicaCosts { get; init; }
+    internal MessageCosts? ReplicaCosts { get; init; }
 
     /// <summary>The most messages that may wait on a held link.</summary>
     public int LargestHeldQueue { get; init; } = 1 << 16;
@@ -68,7 +68,7 @@ public sealed record NetworkOptions
 }
 
 /// <summary>Counters of a network's activity. They show whether a run actually exercised its faults.</summary>
-public sealed record NetworkCounters
+internal sealed record NetworkCounters
 {
     /// <summary>Messages (envelopes, requests, replies) that a replica or a client sent.</summary>
     public long Sent { get; internal set; }

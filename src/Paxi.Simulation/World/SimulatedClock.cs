@@ -5,7 +5,7 @@ namespace Paxi.TestKit.World;
 /// The monotonic time drifts but never steps, as that of a real machine; both stand still while a hypervisor has
 /// stopped the machine. All times are ticks of 100 ns.
 /// </summary>
-public sealed class SimulatedClock
+internal sealed class SimulatedClock
 {
     /// <summary>
     /// The largest drift in either direction, in parts per million. It gives half or 1.5 times the true speed.

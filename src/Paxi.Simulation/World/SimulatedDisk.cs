@@ -46,7 +46,7 @@ public sealed class SimulatedDisk
         set => _options = value.Validated();
     }
 
-    public DiskCounters Counters { get; } = new();
+    internal DiskCounters Counters { get; } = new();
 
     /// <summary>
     /// Makes every commit fail, like a dead or full disk, until this is reset and the store is opened again.
@@ -141,13 +141,13 @@ public sealed class SimulatedDisk
     }
 
     /// <summary>Copies what is durable now. Commits that are under way are not in the copy.</summary>
-    public DiskImage TakeImage() => new(
+    internal DiskImage TakeImage() => new(
         [.. _tables.Keys.SelectMany(
             table => Records(table).Select(row => JournalWrite.Put(table, row.Key, row.Value)))]);
 
     /// <summary>Replaces everything by a copy of this disk or another one.</summary>
     /// <exception cref="InvalidOperationException">The disk is in use; crash its replica first.</exception>
-    public void Restore(DiskImage image)
+    internal void Restore(DiskImage image)
     {
         ArgumentNullException.ThrowIfNull(image);
         if (_open is not null)

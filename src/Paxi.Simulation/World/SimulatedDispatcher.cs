@@ -6,7 +6,7 @@ using Akka.Dispatch.SysMsg;
 namespace Paxi.TestKit.World;
 
 /// <summary>Creates the <see cref="SimulatedDispatcher"/> when it is a dispatcher's <c>type</c> in HOCON.</summary>
-public sealed class SimulatedDispatcherConfigurator : MessageDispatcherConfigurator
+internal sealed class SimulatedDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly SimulatedDispatcher _dispatcher;
 
@@ -29,7 +29,7 @@ public sealed class SimulatedDispatcherConfigurator : MessageDispatcherConfigura
 /// Puts every mailbox that has work into the world's run queue. The throughput is one message per run, so that messages
 /// are processed in order of arrival across all actors. There is no deadline, because that would read the real clock.
 /// </summary>
-public sealed class SimulatedDispatcher : MessageDispatcher
+internal sealed class SimulatedDispatcher : MessageDispatcher
 {
     private readonly SimulatedSystem _host;
 

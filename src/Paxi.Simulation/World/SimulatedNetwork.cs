@@ -46,7 +46,7 @@ public sealed partial class SimulatedNetwork
         set => _options = value.Validated();
     }
 
-    public NetworkCounters Counters { get; } = new();
+    internal NetworkCounters Counters { get; } = new();
 
     /// <summary>The types of the messages between replicas, or null if they are unknown.</summary>
     internal IEnumerable<Type>? MessageTypes { get; set; }
@@ -63,7 +63,7 @@ public sealed partial class SimulatedNetwork
     /// protocols must tolerate that.
     /// </summary>
     /// <returns>The transport of this incarnation; it goes silent when the system dies.</returns>
-    public ITransport Attach(ReplicaId id, SimulatedSystem system)
+    internal ITransport Attach(ReplicaId id, SimulatedSystem system)
     {
         var endpoint = Register(id.ToString(), id.Zone, system);
         _byId[id] = endpoint;
@@ -76,7 +76,7 @@ public sealed partial class SimulatedNetwork
     /// <param name="name">Unique, not the text of a replica id.</param>
     /// <param name="system">Where the client's actor lives; several clients may share one.</param>
     /// <param name="zone">The client's zone, which determines its delays.</param>
-    public IClientTransport AttachClient(string name, SimulatedSystem system, int zone = 1) =>
+    internal IClientTransport AttachClient(string name, SimulatedSystem system, int zone = 1) =>
         new ClientTransport(this, Register(name, zone, system), system);
 
     /// <summary>

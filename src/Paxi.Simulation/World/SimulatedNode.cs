@@ -39,7 +39,7 @@ public sealed class SimulatedNode(
     public SimulatedDisk Disk { get; } = new(world, id.ToString(), disk);
 
     /// <summary>The machine's clock: its drift and its steps outlive a crash.</summary>
-    public SimulatedClock Clock { get; } = new();
+    internal SimulatedClock Clock { get; } = new();
 
     public bool IsUp => _system is { IsDead: false };
 
@@ -53,7 +53,7 @@ public sealed class SimulatedNode(
     /// <exception cref="InvalidOperationException">It was never started.</exception>
     public SimulatedSystem System => _system ?? throw NeverStarted();
 
-    public ITransport Transport => _transport ?? throw NeverStarted();
+    internal ITransport Transport => _transport ?? throw NeverStarted();
 
     /// <summary>The journal of this incarnation, open.</summary>
     public IJournalStore Store => _store ?? throw NeverStarted();

@@ -12,7 +12,7 @@ namespace Paxi.TestKit.World;
 /// Akka's scheduler on the virtual time of a <see cref="SimulatedWorld"/>, through the clock of the system it belongs
 /// to: delays are counted by that clock. Named in HOCON as <c>akka.scheduler.implementation</c>.
 /// </summary>
-public sealed class SimulatedScheduler : SchedulerBase, IVirtualScheduler
+internal sealed class SimulatedScheduler : SchedulerBase, IVirtualScheduler
 {
     /// <summary>Called by Akka while <see cref="SimulatedWorld.CreateSystem"/> runs.</summary>
     public SimulatedScheduler(Config config, ILoggingAdapter log)

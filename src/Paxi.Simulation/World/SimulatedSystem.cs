@@ -34,7 +34,7 @@ public sealed class SimulatedSystem
         _actorSystem ?? throw new InvalidOperationException($"the system {Name} is still being created");
 
     /// <summary>May be shared by the systems that ran on one machine, one after another.</summary>
-    public SimulatedClock Clock { get; }
+    internal SimulatedClock Clock { get; }
 
     /// <summary>
     /// Whether the system is paused. Nothing in it runs, and nothing is lost; see <see cref="Pause"/>.

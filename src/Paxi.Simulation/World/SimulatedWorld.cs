@@ -81,7 +81,7 @@ public sealed partial class SimulatedWorld : IDisposable
     /// Configuration that overrides <see cref="DefaultConfig"/>. Parse it once for all systems.
     /// </param>
     /// <param name="clock">The machine's clock. Null creates one without drift.</param>
-    public SimulatedSystem CreateSystem(string name, Config? extra = null, SimulatedClock? clock = null)
+    internal SimulatedSystem CreateSystem(string name, Config? extra = null, SimulatedClock? clock = null)
     {
         CheckDriver();
         if (_systems.Exists(system => !system.IsDead && system.Name == name))

@@ -51,7 +51,7 @@ public sealed record WorldFailure(TimeSpan At, string System, string Source, str
 }
 
 /// <summary>Errors were logged while the world ran.</summary>
-public sealed class WorldFailedException : Exception
+internal sealed class WorldFailedException : Exception
 {
     public WorldFailedException(IReadOnlyList<WorldFailure> failures)
         : base($"{failures.Count} errors in the world, the first: {failures[0]}", failures[0].Cause) =>

@@ -72,7 +72,7 @@ public abstract class ClientSpec : SimulationSpec
     }
 
     /// <summary>Executes the block and makes the answer, without handing it over.</summary>
-    protected ClientReplies Execute(SentRequests sent, ReplicaId? leader = null)
+    private protected ClientReplies Execute(SentRequests sent, ReplicaId? leader = null)
     {
         var block = Assert.Single(sent.Requests.Mode == ReadMode.Log
             ? State.Execute(sent.Requests.Block, wantsResults: true)

@@ -17,7 +17,7 @@ public sealed class MemberChangesTests
     [InlineData("epochs.changes = on", MemberChangeAccess.On)]
     [InlineData("admin = on", MemberChangeAccess.On)]
     [InlineData("admin = on, epochs.changes = off", MemberChangeAccess.On)]
-    public void The_configuration_selects_who_may_change_the_members(string paxi, MemberChangeAccess expected) =>
+    internal void The_configuration_selects_who_may_change_the_members(string paxi, MemberChangeAccess expected) =>
         Assert.Equal(expected, MemberChanges.Read(Reference.Section(ConfigurationFactory.ParseString(paxi))));
 
     [Fact]

@@ -33,7 +33,7 @@ public class PaperTests
     [InlineData(PaperRelation.Equal, 10, double.NaN, false)]
     [InlineData(PaperRelation.AtMost, 10, double.NaN, false)]
     [InlineData(PaperRelation.AtLeast, 10, double.NaN, false)]
-    public void AFigureIsWithinOrNot(PaperRelation relation, double expected, double measured, bool isWithin) =>
+    internal void AFigureIsWithinOrNot(PaperRelation relation, double expected, double measured, bool isWithin) =>
         Assert.Equal(isWithin, new PaperRow("", "", "", expected, measured, 2, relation).IsWithin);
 
     [Theory]

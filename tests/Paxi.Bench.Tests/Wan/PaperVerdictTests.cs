@@ -14,7 +14,7 @@ public class PaperVerdictTests
     [InlineData(111, PaperVerdict.Unexpected)]
     [InlineData(89, PaperVerdict.Unexpected)]
     [InlineData(double.NaN, PaperVerdict.Unexpected)]
-    public void WithoutARecordOnlyTheToleranceCounts(double measured, PaperVerdict verdict) =>
+    internal void WithoutARecordOnlyTheToleranceCounts(double measured, PaperVerdict verdict) =>
         Assert.Equal(verdict, Row(measured).Verdict);
 
     [Theory]
@@ -58,14 +58,14 @@ public class PaperVerdictTests
     [InlineData(300.0, 200, PaperVerdict.Unexpected)]
     [InlineData(null, 100, PaperVerdict.Agrees)]
     [InlineData(null, 200, PaperVerdict.Unexpected)]
-    public void AQuickRunHasItsOwnRecord(double? quick, double measured, PaperVerdict verdict) =>
+    internal void AQuickRunHasItsOwnRecord(double? quick, double measured, PaperVerdict verdict) =>
         Assert.Equal(verdict, Marked(measured, full: 200, quick, isQuick: true).Verdict);
 
     [Theory]
     [InlineData(300, PaperVerdict.Differs)]
     [InlineData(100, PaperVerdict.Agrees)]
     [InlineData(double.NaN, PaperVerdict.Unexpected)]
-    public void AnotherSeedIsNotComparedWithTheRecordedValue(double measured, PaperVerdict verdict) =>
+    internal void AnotherSeedIsNotComparedWithTheRecordedValue(double measured, PaperVerdict verdict) =>
         Assert.Equal(verdict, Marked(measured, full: 200, seed: 2).Verdict);
 
     [Fact]

@@ -19,7 +19,7 @@ namespace Paxi.Node.Tests.Samples;
 
 /// <summary>
 /// The C# blocks of the manual that are part of no sample. They are compiled but not run, and
-/// <see cref="ManualTests"/> checks that the pages show the same code.
+/// <c>ProgramTests</c> checks that the pages show the same code, and that it needs only public types.
 /// </summary>
 internal static class ManualSnippets
 {

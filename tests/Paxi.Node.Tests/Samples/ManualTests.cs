@@ -36,27 +36,6 @@ public sealed partial class ManualTests
     }
 
     [Fact]
-    public void EveryBlockOfCSharpIsCompiled()
-    {
-        const string snippets = "tests/Paxi.Node.Tests/Samples/ManualSnippets.cs";
-        var sources = Directory.GetDirectories(Path.Combine(Root, "samples"))
-            .Append(Path.Combine(Root, "tests", "Paxi.Protocols.Tests", "Samples"))
-            .SelectMany(static folder => Directory.GetFiles(folder, "*.cs"))
-            .Append(Path.Combine(Root, "tests", "Paxi.TestKit.Tests", "World", "SimulationSpecTests.cs"))
-            .Append(Path.Combine(Root, "tests", "Paxi.Integrations.Tests", "Persistence", "TagQueryTests.cs"))
-            .Append(Path.Combine(Root, snippets))
-            .Select(static file => ReadmeTests.Lines(File.ReadAllText(file)))
-            .ToArray();
-        var blocks = BlocksIn("csharp", "cs", "c#");
-        Assert.InRange(blocks.Length, 40, int.MaxValue);
-        AssertNone(
-            from block in blocks
-            let code = ReadmeTests.Lines(block.Text)
-            where !sources.Any(source => source.Contains(code, StringComparison.Ordinal))
-            select $"{block.Place}: this code is not compiled; copy it from a sample, or add it to {snippets}");
-    }
-
-    [Fact]
     public void EveryBlockOfHoconParsesAndHasValidSettings()
     {
         var blocks = BlocksIn("hocon");

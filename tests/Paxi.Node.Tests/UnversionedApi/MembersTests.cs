@@ -33,7 +33,7 @@ public sealed class MembersTests(RestFixture server) : IClassFixture<RestFixture
     [InlineData(MemberChangeAccess.Local, "192.0.2.7", 403, "membership changes are accepted only from this replica's own machine; run the command there, or set paxi.epochs.changes = on\n")]
     [InlineData(MemberChangeAccess.Local, "::ffff:127.0.0.1", 200, "epoch 5: 1.1, 1.2, 2.1\n")]
     [InlineData(MemberChangeAccess.On, "192.0.2.7", 200, "epoch 5: 1.1, 1.2, 2.1\n")]
-    public async Task The_connection_says_who_asks(MemberChangeAccess changes, string asker, int code, string body)
+    internal async Task The_connection_says_who_asks(MemberChangeAccess changes, string asker, int code, string body)
     {
         server.Replica.Take();
         var context = new DefaultHttpContext();

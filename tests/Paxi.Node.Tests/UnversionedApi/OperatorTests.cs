@@ -42,7 +42,7 @@ public sealed class OperatorTests(RestFixture server) : IClassFixture<RestFixtur
         Assert.Equal(500, (await server.SendAsync("GET", "/history?key=fails")).Code);
     }
 
-    public static TheoryData<string, Fault[]> Faults { get; } = new()
+    public static TheoryData<string, object[]> Faults { get; } = new()
     {
         { "/crash?t=10", [new CrashFault(TimeSpan.FromSeconds(10))] },
         { "/crash?t=-1", [new CrashFault(TimeSpan.FromSeconds(-1))] },
@@ -58,7 +58,7 @@ public sealed class OperatorTests(RestFixture server) : IClassFixture<RestFixtur
 
     [Theory]
     [MemberData(nameof(Faults))]
-    public async Task A_fault_goes_to_the_replica_and_the_answer_is_empty(string target, Fault[] faults)
+    public async Task A_fault_goes_to_the_replica_and_the_answer_is_empty(string target, object[] faults)
     {
         server.Replica.Take();
         var answer = await server.SendAsync("GET", target);

@@ -96,7 +96,7 @@ internal static class GroupBugs
     {
         private readonly Dictionary<ObjectKey, ReadOnlyMemory<byte>> _before = [];
 
-        public override ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
+        internal override ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
         {
             foreach (var key in objects)
             {
@@ -109,7 +109,7 @@ internal static class GroupBugs
             return right.TryForChanges(objects, command, results);
         }
 
-        public override void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change) => right.ApplyChange(key, change);
+        internal override void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change) => right.ApplyChange(key, change);
 
         public override void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results) =>
             right.Execute(objects, batch, results);

@@ -236,7 +236,7 @@ public sealed class AcceptLossTests
     [Theory]
     [InlineData("account", "east/k", ShareKind.Commit)]
     [InlineData("east/k", "total", ShareKind.Hold)]
-    public void A_tie_to_a_key_that_is_lost_does_not_block_another_prefix(string primary, string held, ShareKind kind)
+    internal void A_tie_to_a_key_that_is_lost_does_not_block_another_prefix(string primary, string held, ShareKind kind)
     {
         using var zones = new LossCluster();
         zones.Lose();

@@ -20,7 +20,7 @@ public abstract class OwnersSpec : ReplicaSpec
 {
     private readonly Dictionary<ObjectKey, (long Slot, Share? Tie)> _executed = [];
 
-    protected OwnersSpec(string settings = "", int zones = 3, int nodes = 3, WPaxosProtocol? protocol = null)
+    private protected OwnersSpec(string settings = "", int zones = 3, int nodes = 3, WPaxosProtocol? protocol = null)
         : base(protocol ?? WPaxosProtocol.WPaxos, settings,
             [.. from zone in Enumerable.Range(1, zones) from node in Enumerable.Range(1, nodes) select new ReplicaId((ushort)zone, (ushort)node)], new DiskOptions())
     {
@@ -80,7 +80,7 @@ public abstract class OwnersSpec : ReplicaSpec
 
     // Peers.
 
-    protected void Promised(string from, string key, Ballot ballot, long first = 1, long decided = 0, params Proposal[] votes) =>
+    private protected void Promised(string from, string key, Ballot ballot, long first = 1, long decided = 0, params Proposal[] votes) =>
         Tell(new Promise(Replica(from), Key(key), ballot, first, IsLast: true, 0, decided, votes));
 
     /// <summary>A majority of each zone promises, this replica with them.</summary>
@@ -92,10 +92,10 @@ public abstract class OwnersSpec : ReplicaSpec
         }
     }
 
-    protected void Accepted(string from, Accepts accepts, params Refused[] refused) => Tell(new Accepted(Replica(from), accepts.Start, accepts.Round, refused));
+    private protected void Accepted(string from, Accepts accepts, params Refused[] refused) => Tell(new Accepted(Replica(from), accepts.Start, accepts.Round, refused));
 
     /// <summary>The own zone votes for the rounds under way.</summary>
-    protected List<Accepts> Vote()
+    private protected List<Accepts> Vote()
     {
         var rounds = Sent<Accepts>().Where(static sent => sent.To == Self).Select(static sent => sent.Message).ToList();
         foreach (var round in rounds)

@@ -81,7 +81,7 @@ public sealed class WPaxosSwarmTests
     [Theory]
     [InlineData(RunFocus.Restarts, "restarts in turn")]
     [InlineData(RunFocus.LargeValues, "large values")]
-    public void Survives_much_of_one_thing(RunFocus focus, string counted) =>
+    internal void Survives_much_of_one_thing(RunFocus focus, string counted) =>
         Assert.InRange(Run("wpaxos", Seeds("wpaxos", s_small, plan => plan.Focus == focus).First()).Coverage[counted], 3, long.MaxValue);
 
     [Theory]
@@ -92,7 +92,7 @@ public sealed class WPaxosSwarmTests
     [InlineData(LastingKind.Link, 0, "to the end: link")]
     [InlineData(LastingKind.Zone, 0, "objects that outlived a zone")]
     [Trait("Category", "swarm")]
-    public void Serves_while_something_stays_broken(LastingKind kind, int zoneFaults, string counted)
+    internal void Serves_while_something_stays_broken(LastingKind kind, int zoneFaults, string counted)
     {
         var options = s_small with { ZoneSizes = [3, 3, 3], Settings = $"grid.fz = {zoneFaults}, grid.fn = 1" };
         var seeds = Seeds("wpaxos", options, plan => plan.Lasting?.Kind == kind && (plan.Lasting.MeetsLeader || kind == LastingKind.Zone));

@@ -16,9 +16,9 @@ public abstract class CheckSpec
     protected static readonly Ballot One = new(1, A);
     protected static readonly Ballot Two = new(2, B);
 
-    protected static CheckSuite Suite(Check check) => new([check], () => TimeSpan.FromSeconds(3));
+    private protected static CheckSuite Suite(Check check) => new([check], () => TimeSpan.FromSeconds(3));
 
-    protected static void Expect(CheckSuite suite, string check, string message)
+    private protected static void Expect(CheckSuite suite, string check, string message)
     {
         Assert.NotNull(suite.Violation);
         Assert.Equal(check, suite.Violation.Check);
@@ -30,7 +30,7 @@ public abstract class CheckSpec
 
     protected static UInt128 Digest(string body) => BatchView.DigestOf(System.Text.Encoding.UTF8.GetBytes(body));
 
-    protected static SlotEffects First(params string[] bodies)
+    private protected static SlotEffects First(params string[] bodies)
     {
         UInt128[] digests = [.. bodies.Select(Digest)];
         return new SlotEffects(digests, digests, IsFirst: true);

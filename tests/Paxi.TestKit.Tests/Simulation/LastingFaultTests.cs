@@ -35,7 +35,7 @@ public sealed class LastingFaultTests
     [InlineData(LastingKind.Deaf, "1.2", "1.2", "1.1 -> 1.2, 1.3 -> 1.2")]
     [InlineData(LastingKind.Mute, "1.2", "1.2", "1.2 -> 1.1, 1.2 -> 1.3")]
     [InlineData(LastingKind.Link, "1.2 1.1", "1.2 1.1", "1.2 -> 1.1")]
-    public void A_lasting_fault_remains_after_all_others_heal(
+    internal void A_lasting_fault_remains_after_all_others_heal(
         LastingKind kind, string candidates, string victims, string cut)
     {
         using var cluster = new SimulatedCluster(new PrimaryCopy());

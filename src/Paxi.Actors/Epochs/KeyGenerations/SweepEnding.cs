@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Epochs.State;
 
@@ -8,8 +7,7 @@ namespace Paxi.Actors.Epochs;
 /// <param name="Number">The role's epoch.</param>
 /// <param name="Generation">The next generation to commit the sweep, or the current one to abort it.</param>
 /// <param name="Placement">Must give the current quorums, and every voter must support it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EndSweep(long Number, KeyGeneration Generation, Placement? Placement)
+internal sealed record EndSweep(long Number, KeyGeneration Generation, Placement? Placement)
     : INoSerializationVerificationNeeded;
 
 /// <summary>Plans the epoch that ends a sweep, which erases deleted keys. SweepMessages.cs has the protocol.</summary>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
@@ -97,39 +96,32 @@ namespace Paxi.Actors.Epochs;
 // [3] Lamport, Malkhi, Zhou: Vertical Paxos and Primary-Backup Replication. PODC 2009.
 
 /// <summary>Phase 1a of slot <paramref name="Number"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochPrepare(ReplicaId From, long Number, Ballot Ballot) : IWireMessage;
+internal sealed record EpochPrepare(ReplicaId From, long Number, Ballot Ballot) : IWireMessage;
 
 /// <summary>Phase 1b. It is sent when the promise is durable.</summary>
 /// <param name="Voted">The ballot of the acceptor's vote in this slot; zero when it has none.</param>
 /// <param name="Vote">The epoch for which it has voted, or null.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochPromise(ReplicaId From, long Number, Ballot Ballot, Ballot Voted, Epoch? Vote)
+internal sealed record EpochPromise(ReplicaId From, long Number, Ballot Ballot, Ballot Voted, Epoch? Vote)
     : IWireMessage;
 
 /// <summary>Phase 2a: vote for this epoch in the slot of its number.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochAccept(ReplicaId From, Ballot Ballot, Epoch Epoch) : IWireMessage;
+internal sealed record EpochAccept(ReplicaId From, Ballot Ballot, Epoch Epoch) : IWireMessage;
 
 /// <summary>Phase 2b. It is sent when the vote is durable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochAccepted(ReplicaId From, long Number, Ballot Ballot) : IWireMessage;
+internal sealed record EpochAccepted(ReplicaId From, long Number, Ballot Ballot) : IWireMessage;
 
 /// <summary>The acceptor has promised a higher ballot in this slot.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochReject(ReplicaId From, long Number, Ballot Ballot, Ballot Promised) : IWireMessage;
+internal sealed record EpochReject(ReplicaId From, long Number, Ballot Ballot, Ballot Promised) : IWireMessage;
 
 /// <summary>Announces the newest decided epoch that the sender knows.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochNotice(ReplicaId From, Epoch Epoch) : IWireMessage;
+internal sealed record EpochNotice(ReplicaId From, Epoch Epoch) : IWireMessage;
 
 /// <summary>
 /// A heartbeat to all members. A member that knows a newer epoch answers with an <see cref="EpochNotice"/>.
 /// </summary>
 /// <param name="Number">The newest epoch that the sender has stored.</param>
 /// <param name="IsSynced">Whether the sender is synced in that epoch, as defined above.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochBeat(ReplicaId From, long Number, bool IsSynced) : IWireMessage
+internal sealed record EpochBeat(ReplicaId From, long Number, bool IsSynced) : IWireMessage
 {
     /// <summary>
     /// The voters that the sender has not heard for the configured time, sorted by ID. It is empty if unreachable
@@ -148,8 +140,7 @@ internal sealed record EpochRepairing(ReplicaId From) : IWireMessage;
 /// <summary>Identifies the sender, together with its <see cref="EpochBeat"/>. Release 0.1.0 ignores it.</summary>
 /// <param name="Deployment">Its cluster ID; 0 while it knows none.</param>
 /// <param name="Journal">The ID of its journal.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochIdentity(ReplicaId From, ulong Deployment, ulong Journal) : IWireMessage
+internal sealed record EpochIdentity(ReplicaId From, ulong Deployment, ulong Journal) : IWireMessage
 {
     /// <summary>The newest epoch that the sender knows; 0 while it knows none.</summary>
     public long Number { get; init; }
@@ -165,12 +156,10 @@ public sealed record EpochIdentity(ReplicaId From, ulong Deployment, ulong Journ
 /// Asks that this journal get the vote that the sender had with another one. It is sent to one voter at a time, until
 /// an epoch lists the journal.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SeatRequest(ReplicaId From, ulong Journal) : IWireMessage;
+internal sealed record SeatRequest(ReplicaId From, ulong Journal) : IWireMessage;
 
 /// <summary>Explains in one line why a <see cref="SeatRequest"/> cannot be granted now.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SeatRefusal(ReplicaId From, string Reason) : IWireMessage;
+internal sealed record SeatRefusal(ReplicaId From, string Reason) : IWireMessage;
 
 /// <summary>
 /// Asks the voters not to vote for an epoch that excludes the sender, for the duration of a lease. A replica that
@@ -178,12 +167,10 @@ public sealed record SeatRefusal(ReplicaId From, string Reason) : IWireMessage;
 /// </summary>
 /// <param name="Number">The sender's epoch.</param>
 /// <param name="Round">The sender's number for this query.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeaseQuery(ReplicaId From, long Number, long Round) : IWireMessage;
+internal sealed record LeaseQuery(ReplicaId From, long Number, long Round) : IWireMessage;
 
 /// <summary>Grants the lease that a <see cref="LeaseQuery"/> asked for.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeaseGrant(ReplicaId From, long Number, long Round) : IWireMessage;
+internal sealed record LeaseGrant(ReplicaId From, long Number, long Round) : IWireMessage;
 
 /// <summary>
 /// Accompanies each <see cref="EpochBeat"/> in a protocol with an in-sync replica set, and shows whether the sender
@@ -192,20 +179,17 @@ public sealed record LeaseGrant(ReplicaId From, long Number, long Round) : IWire
 /// <param name="Number">The newest epoch that the sender has stored.</param>
 /// <param name="Round">The sender's number for this message.</param>
 /// <param name="Heard">The last <paramref name="Round"/> that arrived from the receiver; 0 for none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochPulse(ReplicaId From, long Number, long Round, long Heard) : IWireMessage;
+internal sealed record EpochPulse(ReplicaId From, long Number, long Round, long Heard) : IWireMessage;
 
 // Between the epochs and the other actors of the replica.
 
 /// <summary>Epochs → replica: this epoch is stored, and the roles must start in it.</summary>
 /// <param name="Quorums">The protocol's quorums in that epoch.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochChanged(Epoch Epoch, QuorumSystem Quorums) : INoSerializationVerificationNeeded;
+internal sealed record EpochChanged(Epoch Epoch, QuorumSystem Quorums) : INoSerializationVerificationNeeded;
 
 /// <summary>Epochs → replica: it must not vote or serve with its current journal.</summary>
 /// <param name="Reason">One line that says why, and what the operator can do.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record VoteDenied(string Reason) : INoSerializationVerificationNeeded
+internal sealed record VoteDenied(string Reason) : INoSerializationVerificationNeeded
 {
     /// <summary>The cluster in which the replica voted with a journal that is lost; 0 for none.</summary>
     internal ulong FormerCluster { get; init; }
@@ -221,8 +205,7 @@ public sealed record Synced(long Number) : INoSerializationVerificationNeeded;
 /// A role → epochs: that replica has copied more of what it needs for <see cref="Synced"/>. A joint epoch in which it
 /// becomes or stays a voter is not rolled back until <c>epochs.change-timeout</c> after the last such message.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SyncAdvanced(ReplicaId replica) : INoSerializationVerificationNeeded
+internal sealed class SyncAdvanced(ReplicaId replica) : INoSerializationVerificationNeeded
 {
     /// <summary>The replica that is copying.</summary>
     public ReplicaId Replica => replica;
@@ -230,20 +213,18 @@ public sealed class SyncAdvanced(ReplicaId replica) : INoSerializationVerificati
 
 /// <summary>A role → epochs: it serves reads alone, and needs a lease (<see cref="LeaseExtended"/>).</summary>
 /// <param name="Number">The role's epoch.</param>
-public sealed record LeaseWanted(long Number) : INoSerializationVerificationNeeded;
+internal sealed record LeaseWanted(long Number) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Epochs → that role: no epoch without this replica is decided before that time on this machine's monotonic clock.
 /// </summary>
-public sealed record LeaseExtended(TimeSpan Until) : INoSerializationVerificationNeeded;
+internal sealed record LeaseExtended(TimeSpan Until) : INoSerializationVerificationNeeded;
 
 /// <summary>A role → epochs: that peer is in another epoch, so whichever replica is behind must catch up.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OtherEpoch(ReplicaId Peer, long Number) : INoSerializationVerificationNeeded;
+internal sealed record OtherEpoch(ReplicaId Peer, long Number) : INoSerializationVerificationNeeded;
 
 /// <summary>Links → epochs: the sender has other settings, voters or another cluster ID, so it is ignored.</summary>
 internal sealed record PeerMismatch(EpochIdentity Identity) : INoSerializationVerificationNeeded;
 
 /// <summary>Membership → links: this replica exists and needs a link, even if it is no member.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeerSeen(ReplicaId Id) : INoSerializationVerificationNeeded;
+internal sealed record PeerSeen(ReplicaId Id) : INoSerializationVerificationNeeded;

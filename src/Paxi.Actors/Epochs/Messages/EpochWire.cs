@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
@@ -6,8 +5,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>The wire format of EpochMessages.cs, in every protocol. The sender is taken from the envelope.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class EpochWire
+internal static class EpochWire
 {
     private const byte FirstTag = 16;
 

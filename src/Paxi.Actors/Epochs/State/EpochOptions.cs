@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Akka.Configuration;
 
 namespace Paxi.Actors.Epochs;
 
 /// <summary>The settings of membership changes and their heartbeats, read from the section <c>paxi</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochOptions
+internal sealed record EpochOptions
 {
     /// <summary>No correct peer sends a ballot with this counter or a higher one.</summary>
     internal const uint MaxCounter = uint.MaxValue / 2;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
@@ -8,8 +7,7 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>Specifies who may request a membership change, which adds, replaces or removes voters.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MemberChangeAccess
+internal enum MemberChangeAccess
 {
     /// <summary>All requests are refused.</summary>
     Off,
@@ -26,8 +24,7 @@ public enum MemberChangeAccess
 /// authentication: a sender chooses the host in its own Akka address, and a proxy on the replica's machine makes every
 /// request look local, unless it adds a forwarding header.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class MemberChanges
+internal static class MemberChanges
 {
     /// <param name="paxi">The section <c>paxi</c>. Its <c>admin = on</c> implies <c>epochs.changes = on</c>.</param>
     /// <exception cref="ConfigurationException">The setting is not off, local or on.</exception>

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.Epochs;
 
 /// <summary>Reads the epoch from the journal of a replica that is not running.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class StoredEpochs
+internal static class StoredEpochs
 {
     extension(Epoch)
     {

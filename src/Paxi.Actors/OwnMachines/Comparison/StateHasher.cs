@@ -16,7 +16,7 @@ namespace Paxi.Actors.OwnMachines;
 /// hashes after a whole period without progress. A snapshot takes precedence, because a state machine supports only one
 /// point-in-time reader at once.
 /// </summary>
-public sealed class StateHasher : IDisposable
+internal sealed class StateHasher : IDisposable
 {
     /// <summary>
     /// The size limit in bytes for a state that is hashed in one step because it is not an

@@ -10,7 +10,7 @@ namespace Paxi.Protocols.Paxos;
 /// <summary>
 /// The settings of Multi-Paxos, from the section <c>paxi</c>; each is described in <c>reference.conf</c>.
 /// </summary>
-public sealed record PaxosOptions : ProtocolOptions
+internal sealed record PaxosOptions : ProtocolOptions
 {
     private readonly LogOptions _log;
 

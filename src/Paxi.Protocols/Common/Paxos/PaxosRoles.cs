@@ -3,7 +3,7 @@ using Paxi.Actors.Logs;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>Names of the roles.</summary>
-public static class PaxosRoles
+internal static class PaxosRoles
 {
     /// <summary>Runs elections, batches and proposes commands, and counts votes.</summary>
     public const string Leader = "leader";

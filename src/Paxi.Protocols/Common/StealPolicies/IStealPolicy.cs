@@ -8,7 +8,7 @@ namespace Paxi.Protocols.WPaxos.Policies;
 /// another replica. A new policy needs a class and a line in <see cref="StealPolicies"/>. Policies run in simulations,
 /// so they must not use their own clock or randomness.
 /// </summary>
-public interface IStealPolicy
+internal interface IStealPolicy
 {
     /// <summary>Records a request for the object.</summary>
     /// <param name="asked">The replica that the client asked.</param>

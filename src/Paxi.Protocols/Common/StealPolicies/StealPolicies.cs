@@ -10,10 +10,10 @@ namespace Paxi.Protocols.WPaxos.Policies;
 /// <param name="Least">The smallest threshold.</param>
 /// <param name="Most">The largest threshold.</param>
 /// <param name="Create">Creates the policy from the threshold; null if objects never move.</param>
-public sealed record StealPolicyDefinition(string Name, double Least, double Most, Func<double, IStealPolicy>? Create);
+internal sealed record StealPolicyDefinition(string Name, double Least, double Most, Func<double, IStealPolicy>? Create);
 
 /// <summary>The list of all steal policies.</summary>
-public static class StealPolicies
+internal static class StealPolicies
 {
     /// <summary>The policy <c>majority</c>, with each request divided by the total request rate of its zone.</summary>
     internal const string Share = "share";

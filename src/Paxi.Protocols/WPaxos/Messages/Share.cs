@@ -5,7 +5,7 @@ using Paxi.Protocols.WPaxos.Messages;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The kind of a transaction record in an object's log. WPaxosMessages.cs describes their sequence.</summary>
-public enum ShareKind : byte
+internal enum ShareKind : byte
 {
     /// <summary>
     /// The prepare record, in the log of every object except the first. It locks the object until the outcome is known.
@@ -33,7 +33,7 @@ public enum ShareKind : byte
 
 /// <summary>Uniquely identifies one attempt at a transaction.</summary>
 /// <param name="Start">The proposer's incarnation ID, as in <see cref="Accepts"/>.</param>
-public readonly record struct TransactionId(ulong Start, long Number)
+internal readonly record struct TransactionId(ulong Start, long Number)
 {
     /// <summary>The ID as observers and backups know it.</summary>
     internal UInt128 Attempt => new(Start, (ulong)Number);
@@ -61,7 +61,7 @@ public readonly record struct TransactionId(ulong Start, long Number)
 /// </param>
 /// <param name="Command">The transaction's command in a hold, unless <see cref="IsBrief"/>; otherwise empty.</param>
 /// <param name="States">Encoded changes or states of objects, or a reason, as the table shows.</param>
-public sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Place> Places, Batch Command,
+internal sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Place> Places, Batch Command,
     IReadOnlyList<ReadOnlyMemory<byte>> States)
 {
     /// <summary>The place that decides whether the transaction commits. It is unrelated to home zones.</summary>

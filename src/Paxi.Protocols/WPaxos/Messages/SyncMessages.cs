@@ -58,7 +58,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <param name="Ballot">The highest ballot promised or seen.</param>
 /// <param name="Truncated">The last slot that the object's checkpoint covers.</param>
 /// <param name="Votes">The votes after that slot, in ascending order.</param>
-public sealed record Holding(ObjectKey Object, Ballot Ballot, long Truncated, IReadOnlyList<Proposal> Votes)
+internal sealed record Holding(ObjectKey Object, Ballot Ballot, long Truncated, IReadOnlyList<Proposal> Votes)
 {
     public int Size => 40 + Object.Length + WPaxosWire.SizeOf(Votes);
 }
@@ -67,7 +67,7 @@ public sealed record Holding(ObjectKey Object, Ballot Ballot, long Truncated, IR
 /// <param name="Round">The requester's incarnation ID, which changes when its roles restart.</param>
 /// <param name="Index">The first object to report, in the acceptor's own order, from 0.</param>
 /// <param name="After">For the first object, only votes above this slot are reported.</param>
-public sealed record HoldingsRequest(ReplicaId From, long Round, long Index, long After) : IWireMessage;
+internal sealed record HoldingsRequest(ReplicaId From, long Round, long Index, long After) : IWireMessage;
 
 /// <summary>
 /// A chunk of an acceptor's promises and votes. The next one begins at <paramref name="NextIndex"/> and
@@ -75,7 +75,7 @@ public sealed record HoldingsRequest(ReplicaId From, long Round, long Index, lon
 /// </summary>
 /// <param name="Start">The acceptor's incarnation ID. The order of its objects changes when it restarts.</param>
 /// <param name="IsLast">Whether this is the last chunk.</param>
-public sealed record Holdings(
+internal sealed record Holdings(
     ReplicaId From, long Round, ulong Start, long Index, long After, long NextIndex, long NextAfter, bool IsLast,
     IReadOnlyList<Holding> Objects) : IWireMessage
 {

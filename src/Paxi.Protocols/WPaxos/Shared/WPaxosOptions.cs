@@ -7,7 +7,7 @@ using static Paxi.Actors.Configuration.OptionReader;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The settings of WPaxos, M2Paxos and KPaxos. <c>reference.conf</c> describes each of them.</summary>
-public sealed record WPaxosOptions : ProtocolOptions
+internal sealed record WPaxosOptions : ProtocolOptions
 {
     private WPaxosOptions(Config paxi)
         : base(paxi)

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
@@ -10,8 +9,7 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 namespace Paxi.Actors.Security;
 
 /// <summary>Checks at the start of a replica who can reach its ports, and what protects them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Exposure
+internal static class Exposure
 {
     private const string BindKey = "akka.remote.dot-netty.tcp.hostname";
     private const string PortKey = "akka.remote.dot-netty.tcp.port";

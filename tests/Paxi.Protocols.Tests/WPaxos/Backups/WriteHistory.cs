@@ -61,7 +61,7 @@ internal sealed class WriteHistory(IReadOnlyList<string> keys, Func<SimulatedClu
         });
     }
 
-    public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
+    internal override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
         if (!effects.IsFirst || keys.Where(key => Read(key) != _current.GetValueOrDefault(key)).ToList()
             is not [_, ..] changed)
