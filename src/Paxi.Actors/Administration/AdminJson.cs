@@ -8,6 +8,9 @@ namespace Paxi.Actors.Administration;
 /// <summary>Encodes the messages of administration: one byte, and then JSON. Unknown properties are ignored.</summary>
 internal static class AdminJson
 {
+    /// <summary>The command of da70e9b6 refuses an epoch of a higher level.</summary>
+    private const int MaxSentLevel = 6;
+
     private static readonly JsonSerializerOptions s_options = new()
     {
         RespectNullableAnnotations = true,
@@ -29,8 +32,8 @@ internal static class AdminJson
     public static T Read<T>(byte[] message) =>
         JsonSerializer.Deserialize<T>(message.AsSpan(1), s_options) ?? throw new JsonException("it is empty");
 
-    /// <summary>The commands of 0.8.0 refuse a higher level. All commands take the level from the status.</summary>
-    private static Epoch ForCommands(Epoch epoch) => epoch with { Level = Math.Min(epoch.Level, Epoch.NewestLevel) };
+    /// <summary>Lowering the level is safe, because commands take it from the status of the roles.</summary>
+    private static Epoch ForCommands(Epoch epoch) => epoch with { Level = Math.Min(epoch.Level, MaxSentLevel) };
 
     private sealed class IdConverter : JsonConverter<ReplicaId>
     {

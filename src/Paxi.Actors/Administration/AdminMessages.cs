@@ -28,7 +28,7 @@ namespace Paxi.Actors.Administration;
 /// <param name="Epoch">The epoch in which the replica's roles run; null until they have started.</param>
 internal sealed record StatusReport(string Algorithm, ReplicaStatus Replica, MemberState[] Members, Epoch? Epoch)
 {
-    /// <summary>Null up to release 0.8.0.</summary>
+    /// <summary>Null only if the replica is older than da70e9b6, which is not supported.</summary>
     public string? Release { get; init; }
 }
 
@@ -72,7 +72,7 @@ internal sealed record KeyNamesRequest(byte[] From, ReplicaId[]? Answered);
 /// <param name="Epoch">See <see cref="KeyListing.EpochOf"/>.</param>
 /// <param name="Next">Where the next page begins; null after the last.</param>
 /// <param name="Quorums">See <see cref="KeyListing.QuorumsOf"/>.</param>
-internal sealed record KeyNames(string Epoch, byte[][] Keys, byte[]? Next, string? Quorums = null);
+internal sealed record KeyNames(string Epoch, byte[][] Keys, byte[]? Next, string Quorums);
 
 /// <param name="Cursor">The cursor of the previous chunk; null to take a new snapshot of the range.</param>
 internal sealed record RangeSnapshotRequest(byte[] Start, byte[] End, long MinRevision, Guid? Cursor);

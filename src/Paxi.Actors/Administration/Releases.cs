@@ -6,7 +6,7 @@ namespace Paxi.Actors.Administration;
 internal static class Releases
 {
     /// <summary>Stands for the release of a replica that reports none.</summary>
-    public const string Unreported = "0.8.0 or earlier";
+    public const string Unreported = "unknown";
 
     /// <summary>The version of this build, without its commit.</summary>
     public static string Own { get; } = typeof(Releases).Assembly

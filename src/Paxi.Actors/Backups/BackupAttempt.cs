@@ -141,7 +141,7 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
             var reasons = _absent.Select(static call => $"{call.Replica}: {call.Failure?.Reason ?? "it lags behind"}");
             var refusals = _absent.Count(static call => call.Failure is { IsFinal: true });
 
-            // If every replica that answers refuses, as in an old cluster, those that are down would refuse too.
+            // If every replica that answers refuses, as without the permission, those that are down would refuse too.
             Failure ??= new BackupFailure(
                 string.Join("; ", reasons.Prepend("too few replicas take part")),
                 IsFinal: refusals > 0 && (refusals == _absent.Length || _participants.Count == 0));

@@ -7,7 +7,6 @@ using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Quotas;
 using Paxi.Node.Common;
-using Paxi.Node.Compatibility;
 using Paxi.Node.UnversionedApi;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Security;
@@ -62,7 +61,7 @@ internal static class AdminCalls
         remote => remote.AskAsync<KeyOwner>(AdminOperation.ReadOwner, new OwnerRequest(Encoding.UTF8.GetBytes(key))));
 
     public static AdminCall<LossReport> Loss(ushort zone) => new(
-        Invariant($"/members?lost={zone}"), static text => OldReplicas.IsVoterList(text) ? null : new LossReport(text),
+        Invariant($"/members?lost={zone}"), static text => new LossReport(text),
         remote => remote.AskAsync<LossReport>(AdminOperation.ReadLoss, new LossQuery(zone)));
 
     public static AdminCall<Epoch> Remove(ReplicaId[] voters) =>
@@ -90,7 +89,7 @@ internal static class AdminCalls
 
     public static AdminCall<LeaderMove> TransferLeadership(ReplicaId target) => new(
         $"/members?{LeaderTransfer.Parameter}={target}",
-        text => OldReplicas.IsVoterList(text) ? null : new(text.Trim() == LeaderTransfer.Success(target), text.Trim()),
+        text => new(text.Trim() == LeaderTransfer.Success(target), text.Trim()),
         remote => remote.TransferLeadershipAsync(target));
 
     public static AdminCall<byte[][]> History(string key) => new(

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Node.Compatibility;
 using Paxi.Node.Embedded;
 using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Security;
@@ -72,9 +71,7 @@ internal sealed class AdminClient(ReplicaApi rest, AdminChannel? channel) : IDis
         }
 
         var (id, kind, problem, body) = await rest.SendAsync(replica, request.Path, request.Json, cancellation);
-        var value = body is null ? null : request.Parse(body);
-        var isOutdated = value is null && body is not null && OldReplicas.IsVoterList(body);
-        return new(id, isOutdated ? AnswerKind.Outdated : kind, problem, value);
+        return new(id, kind, problem, body is null ? null : request.Parse(body));
     }
 
     public void Dispose() => rest.Dispose();

@@ -66,7 +66,7 @@ internal static class JournalDownload
     {
         if (Header(JournalEndpoint.IdentityHeader)?.Split(' ', 3) is not [var format, var algorithm, var settings])
         {
-            throw new IOException("its release cannot send its journal; stop it and use --data");
+            throw new IOException(ReplicaApi.NotAReplica);
         }
 
         if (Header(KeysEndpoint.ReplicaHeader) is var named && named != replica.Id.ToString())

@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Commands;
 using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Backups;
@@ -19,8 +18,6 @@ internal sealed class JournalEndpoint(
 
     /// <summary>The journal's format, its protocol and its settings, separated by spaces.</summary>
     public const string IdentityHeader = "Paxi-Journal";
-
-    private static readonly byte[] ExtendedWrapper = [(byte)StoreCode.Extended, .. StoreBodies.Signature];
 
     /// <summary>1 during a transfer. Only one runs, because a reader keeps RocksDB from deleting files.</summary>
     private int _isSending;
@@ -56,8 +53,7 @@ internal sealed class JournalEndpoint(
             context.Response.Headers[KeysEndpoint.ReplicaHeader] = identity.Replica.ToString();
             context.Response.Headers[IdentityHeader] =
                 $"{JournalIdentity.Format} {identity.Algorithm} {identity.Settings}";
-            var isExtended = path.Parameter(KeysEndpoint.Extended) is not null;
-            JournalStream.WriteEnd(context.Response.BodyWriter, await SendAsync(reader, context, isExtended));
+            JournalStream.WriteEnd(context.Response.BodyWriter, await SendAsync(reader, context));
             await FlushAsync(context);
         }
         finally
@@ -68,7 +64,7 @@ internal sealed class JournalEndpoint(
     }
 
     /// <returns>Why not all records were sent; null if they were.</returns>
-    private async Task<string?> SendAsync(IActorRef reader, HttpContext context, bool isExtended)
+    private async Task<string?> SendAsync(IActorRef reader, HttpContext context)
     {
         try
         {
@@ -82,11 +78,6 @@ internal sealed class JournalEndpoint(
             while (true)
             {
                 var page = await AskAsync<JournalReaderActor.Page>(reader, new JournalReaderActor.NextPage(), context);
-                if (!isExtended && page.Records.Any(static record => record.Value.Span.IndexOf(ExtendedWrapper) >= 0))
-                {
-                    return KeysEndpoint.OutdatedReader;
-                }
-
                 if (page.Records.Count == 0)
                 {
                     return page.Damage;

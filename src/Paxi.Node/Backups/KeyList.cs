@@ -13,16 +13,6 @@ using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Backups;
 
-/// <summary>The epoch (membership configuration) in which a replica began to list its keys.</summary>
-/// <param name="Epoch">See <see cref="KeyListing.EpochOf"/>.</param>
-/// <param name="Quorums">See <see cref="KeyListing.QuorumsOf"/>; null from an earlier release.</param>
-internal sealed record ListEpoch(string Epoch, string? Quorums)
-{
-    /// <summary>Whether both have the same quorums, so that their lists can be counted together.</summary>
-    public bool Matches(ListEpoch? other) =>
-        Epoch == other?.Epoch || (Quorums is not null && Quorums == other?.Quorums);
-}
-
 /// <summary>Downloads one replica's key names from <see cref="KeysEndpoint"/> into a temporary file.</summary>
 /// <param name="admin">The channel to a replica without a REST port; null if there is none.</param>
 internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDisposable
@@ -34,8 +24,8 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
 
     public ReplicaAddress Replica => replica;
 
-    /// <summary>Null until the complete list has arrived.</summary>
-    public ListEpoch? Epoch { get; private set; }
+    /// <summary>See <see cref="KeyListing.QuorumsOf"/>. Null until the complete list has arrived.</summary>
+    public string? Quorums { get; private set; }
 
     /// <summary>Why the list is incomplete.</summary>
     public string Problem { get; private set; } = "no answer in time";
@@ -76,7 +66,7 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
     {
         if (replica.Rest is null && admin is null)
         {
-            Problem = "has no http-address in the configuration";
+            Problem = ReplicaApi.NoHttpAddress;
             return;
         }
 
@@ -102,15 +92,12 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
             }
             else if (Header(response, KeysEndpoint.ReplicaHeader) is var named && named != replica.Id.ToString())
             {
-                Problem = named is null ? "runs an older release that cannot list its keys"
-                    : $"{ValueText.Escape(named)} answers at its address";
+                Problem = named is null ? ReplicaApi.NotAReplica : $"{ValueText.Escape(named)} answers at its address";
             }
             else
             {
                 await SaveAsync(await response.Content.ReadAsStreamAsync(idle.Token), idle);
-                Epoch = Header(response, KeysEndpoint.EpochHeader) is { } epoch
-                    ? new ListEpoch(epoch, Header(response, KeysEndpoint.QuorumsHeader))
-                    : null;
+                Quorums = Header(response, KeysEndpoint.QuorumsHeader);
             }
         }
         catch (OperationCanceledException)
@@ -133,13 +120,13 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
     {
         _file = TemporaryFile.Create(bufferSize: 64 << 10);
         using var writer = new BinaryWriter(_file, Encoding.UTF8, leaveOpen: true);
-        ListEpoch? epoch = null;
+        string? quorums = null;
         for (byte[]? start = []; start is not null;)
         {
             var page = await connection.AskAsync<KeyNames>(
                 AdminOperation.ListKeys, new KeyNamesRequest(start, answered), RequestTimeout, cancellation);
-            var ofPage = new ListEpoch(page.Epoch, page.Quorums);
-            start = ofPage.Matches(epoch ??= ofPage) ? page.Next : throw new IOException("its epoch has changed");
+            quorums ??= page.Quorums;
+            start = page.Quorums == quorums ? page.Next : throw new IOException("its epoch has changed");
             foreach (var key in page.Keys)
             {
                 writer.Write((ushort)key.Length);
@@ -149,7 +136,7 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
 
         writer.Write((ushort)0);
         writer.Flush();
-        Epoch = epoch;
+        Quorums = quorums;
     }
 
     private async Task SaveAsync(Stream body, CancellationTokenSource idle)

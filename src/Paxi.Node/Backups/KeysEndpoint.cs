@@ -24,19 +24,14 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
     public const string Path = "_paxi/keys";
     public const string ReplicaHeader = "Paxi-Replica";
 
-    /// <summary>See <see cref="KeyListing.EpochOf"/>.</summary>
+    /// <summary>See <see cref="KeyListing.EpochOf"/>. The command of da70e9b6 requires this header.</summary>
     public const string EpochHeader = "Paxi-Epoch";
 
     /// <summary>See <see cref="KeyListing.QuorumsOf"/>.</summary>
     public const string QuorumsHeader = "Paxi-Quorums";
 
-    /// <summary>
-    /// The query parameter with which a reader says that it supports feature level 4. A program up to release 0.3.0
-    /// would silently change binary keys, and skip the commands of that level in a journal.
-    /// </summary>
+    /// <summary>A server of da70e9b6 sends data of feature level 4 only to a request with this parameter.</summary>
     public const string Extended = "extended";
-
-    public const string OutdatedReader = "the store has binary keys or other data of feature level 4; use a newer paxi";
 
     public static readonly TimeSpan RequestTimeout = KeyListing.Timeout;
 

@@ -147,28 +147,28 @@ internal sealed class ListedKeys : IDisposable
         var verdict = "none has answered";
         await foreach (var fetch in Task.WhenEach(fetches))
         {
-            if (_all[Array.IndexOf(fetches, fetch)] is not { Epoch: { } epoch } last)
+            if (_all[Array.IndexOf(fetches, fetch)] is not { Quorums: { } quorums } last)
             {
                 continue;
             }
 
             // The replicas know the quorums. The second request fetches no keys: it asks this replica whether the lists
-            // of its epoch are enough, and returns an epoch only if they are.
-            KeyList[] together = [.. _all.Where(list => epoch.Matches(list.Epoch))];
+            // of its quorums are enough, and names the quorums only if they are.
+            KeyList[] together = [.. _all.Where(list => list.Quorums == quorums)];
             using var judge = new KeyList(last.Replica, _admin);
             await judge.FetchAsync(http, [.. together.Select(static list => list.Replica.Id)], cancellation);
-            if (epoch.Matches(judge.Epoch))
+            if (judge.Quorums == quorums)
             {
                 _enough = together;
                 break;
             }
 
-            verdict = judge.Epoch is null ? judge.Problem : "the membership is changing";
+            verdict = judge.Quorums is null ? judge.Problem : "the membership is changing";
         }
 
         await rest.CancelAsync();
         await Task.WhenAll(fetches);
-        var silent = _all.Where(static list => list.Epoch is null).GroupBy(static list => list.Problem)
+        var silent = _all.Where(static list => list.Quorums is null).GroupBy(static list => list.Problem)
             .Select(static same => $"; {string.Join(", ", same.Select(static list => list.Replica.Id))}: {same.Key}");
         return _enough.Length > 0 ? null : $"too few replicas listed their keys: {verdict}{string.Concat(silent)}";
     }

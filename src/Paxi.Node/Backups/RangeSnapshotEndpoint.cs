@@ -17,8 +17,7 @@ namespace Paxi.Node.Backups;
 /// <c>/_paxi/keys?from=state</c>: sends keys and values of one revision, which the header <c>Paxi-Revision</c> names.
 /// The body is a <see cref="JournalStream"/> with one record for each key.
 /// <code>
-/// query := from=state, start=HEX, end=HEX (a KeyRange), revision=N (the lowest), cluster=ID (optional),
-///          extended=1 (needed for binary keys)
+/// query := from=state, start=HEX, end=HEX (a KeyRange), revision=N (the lowest), cluster=ID (optional)
 /// table := 0 for a key in order | 1 for one that comes early
 /// key   := lease i64, key
 /// </code>
@@ -60,7 +59,7 @@ internal sealed class RangeSnapshotEndpoint(RangeSnapshotSource source, Func<ulo
         }
         else if (!HttpMethods.IsHead(context.Request.Method))
         {
-            await SendAsync(context, range, revision, path.Parameter(KeysEndpoint.Extended) is not null);
+            await SendAsync(context, range, revision);
         }
     }
 
@@ -89,7 +88,7 @@ internal sealed class RangeSnapshotEndpoint(RangeSnapshotSource source, Func<ulo
         return JournalWrite.Put(isInOrder ? (byte)0 : (byte)1, key, entry.Value);
     }
 
-    private async Task SendAsync(HttpContext context, KeyRange range, long minRevision, bool isExtended)
+    private async Task SendAsync(HttpContext context, KeyRange range, long minRevision)
     {
         var response = context.Response;
         string? problem = null;
@@ -97,11 +96,6 @@ internal sealed class RangeSnapshotEndpoint(RangeSnapshotSource source, Func<ulo
         {
             await foreach (var page in source(range, minRevision, context.RequestAborted))
             {
-                if (!isExtended && page.Entries.Any(static entry => KeyEncoding.IsBinary(entry.Key)))
-                {
-                    throw new IOException(KeysEndpoint.OutdatedReader);
-                }
-
                 if (!response.HasStarted)
                 {
                     response.ContentType = "application/octet-stream";

@@ -4,14 +4,15 @@ namespace Paxi.Node.Diagnosis;
 internal static class AccessCheck
 {
     /// <summary>Whether the replica is known to have no users.</summary>
-    /// <remarks>Every release with keepalives reports its access status if it has users.</remarks>
-    public static bool IsOpen(ReplicaLine line) => line.Parsed.Access is { } access ? !access.IsOn : line.HasKeepalives;
+    /// <remarks>A replica that reports its links as a voter also reports its access status if it has users.</remarks>
+    public static bool IsOpen(ReplicaLine line) =>
+        line.Parsed.Access is { } access ? !access.IsOn : line.Heard is not null;
 
     public static bool HasFailedReload(ReplicaLine line) => line.Parsed.Access is { HasFailedReload: true };
 
     /// <summary>
     /// Whether two replicas have different rules, or only some have any. Null if no difference is known, but a replica
-    /// could not be compared because it does not answer, is cut off or runs release 0.4.0 or earlier.
+    /// could not be compared because it does not answer, is cut off or has not started.
     /// </summary>
     public static bool? RulesDiffer(ClusterStatus status)
     {

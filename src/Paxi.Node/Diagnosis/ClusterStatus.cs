@@ -35,7 +35,7 @@ internal sealed record ClusterStatus(
     public bool HasEqualReplicas =>
         ClusterOrder.IsLeaderless(Algorithm) || Replicas.Any(static replica => replica.Status?.Leaderless == true);
 
-    /// <summary>The voters that answer and run a release that supports <c>paxi upgrade finish</c>.</summary>
+    /// <summary>The voters that report their feature level, which <c>paxi upgrade finish</c> raises.</summary>
     public ReplicaId[] UpgradedVoters =>
         [.. Replicas.Where(line => line.Epoch.Level is not null && !LacksVote(line)).Select(static line => line.Id)];
 
@@ -76,7 +76,7 @@ internal sealed record ClusterStatus(
         }
     }
 
-    /// <summary>Whether all voters are upgraded, but the cluster still uses only the earlier formats.</summary>
+    /// <summary>Whether all voters are upgraded, but the cluster has not enabled its newest feature level.</summary>
     public bool CanFinishUpgrade => NewestEpoch?.Epoch is { IsJoint: false, Voters.Length: > 0 and var voters } newest
         && VotersOfOtherReleases is []
         && (VotersWithoutWriteLimits.Length == voters
@@ -149,7 +149,7 @@ internal sealed record ClusterStatus(
 
     private static (NodeStatus? Status, string? Problem) Read(ReplicaAnswer<NodeStatus> answer) =>
         answer.Value is { } status ? (status, null)
-        : (null, answer.Problem ?? "the server at this address is not a Paxi replica");
+        : (null, answer.Problem ?? ReplicaApi.NotAReplica);
 
     /// <summary>Whether the answer belongs to another listed replica, which has taken over the address.</summary>
     private static bool IsDisplaced(ReplicaLine line, ImmutableArray<ReplicaAddress> replicas) => replicas.Any(

@@ -88,7 +88,7 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
 
     /// <summary>
     /// Names the replicas that have no access rules, cannot reload them, or differ from most peers; null for none.
-    /// Replicas that are too old to report their rules cause no warning, which would stop a rolling upgrade.
+    /// A replica that is starting or joining may report nothing, which causes no warning.
     /// </summary>
     public static ClusterVerdict? OfAccessRules(ClusterStatus status)
     {
@@ -118,7 +118,7 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
 
         return Replicas(static line => line.Status is not null && line.Parsed.Access is null) is { } unknown
             ? new(Severity.Healthy, "Access control unknown", $"it is not reported by {unknown}",
-                "This is normal up to release 0.4.0. Check that each has paxi.access.users.")
+                "This is normal while a replica starts or joins. Check that each has paxi.access.users.")
             : null;
 
         string? Replicas(Func<ReplicaLine, bool> matches) => status.Replicas.Any(matches)

@@ -200,8 +200,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             ? []
             : [.. voters.Where(static voter => voter.Parsed.Quota.IsDiskLow).Select(static voter => voter.Id)];
 
-    private static bool IsCut(ReplicaLine from, ReplicaLine to) =>
-        from.Id != to.Id && !Hears(to, from) && ((from.HasKeepalives && to.HasKeepalives) || !Hears(from, to));
+    private static bool IsCut(ReplicaLine from, ReplicaLine to) => from.Id != to.Id && !Hears(to, from);
 
     /// <summary>This command may reach both sides of a partition, so each voter must hear the other.</summary>
     private static bool AreConnected(ReplicaLine one, ReplicaLine other) => Hears(one, other) && Hears(other, one);

@@ -5,7 +5,6 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Core.Status;
 using Paxi.Node.Common;
-using Paxi.Node.Compatibility;
 using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Diagnosis;
@@ -52,10 +51,7 @@ internal sealed record ReplicaLine(ReplicaAddress Replica, NodeStatus? Status, s
     };
 
     /// <summary>The voters that it has heard from recently, including itself; null if it reports none.</summary>
-    public ImmutableArray<ReplicaId>? Heard => Parsed.Links.Hears ?? OldReplicas.HeardWithoutKeepalives(Parsed);
-
-    /// <summary>False up to release 0.4.0, which may not hear an idle peer for seconds after a restart.</summary>
-    public bool HasKeepalives => Parsed.Links.Hears is not null;
+    public ImmutableArray<ReplicaId>? Heard => Parsed.Links.Hears;
 
     /// <summary>Why its own health check fails; null if it is ready.</summary>
     public HealthProblem? Health =>

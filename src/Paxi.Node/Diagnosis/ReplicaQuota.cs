@@ -14,8 +14,11 @@ internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long De
     /// <summary>Whether <see cref="Default"/> is from the configuration.</summary>
     public bool IsConfigured { get; init; }
 
-    /// <summary>What takes the space; null if the replica's release does not report it.</summary>
-    public (long Live, long OldVersions)? Parts { get; init; }
+    /// <summary>The bytes of the current values.</summary>
+    public long Live { get; init; }
+
+    /// <summary>The bytes of the old versions.</summary>
+    public long OldVersions { get; init; }
 
     public string Source => Set > 0 ? "paxi quota" : IsConfigured ? "store.quota" : "default";
 
@@ -25,12 +28,13 @@ internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long De
 
     public string Summary => $"store: {Usage} used ({Percent}) on {Id}, the fullest replica";
 
-    /// <summary>Null if the replica does not answer, does not run, or is of a release without a quota.</summary>
+    /// <summary>Null if the replica does not answer, or does not run.</summary>
     public static ReplicaQuota? Of(ReplicaLine replica) => replica.Parsed.Quota is { Limit: > 0 and var limit } quota
         ? new(replica.Id, quota.Used ?? 0, limit, quota.Default, quota.Set, quota.Version)
         {
             IsConfigured = quota.IsConfigured,
-            Parts = quota is { Live: { } live, OldVersions: { } old } ? (live, old) : null,
+            Live = quota.Live ?? 0,
+            OldVersions = quota.OldVersions ?? 0,
         }
         : null;
 
@@ -46,11 +50,8 @@ internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long De
             json.WriteNumber("quota_used_bytes", quota.Used);
             json.WriteNumber("quota_bytes", quota.Quota);
             json.WriteNumber("default_quota_bytes", quota.Default);
-            if (quota.Parts is var (live, old))
-            {
-                json.WriteNumber("live_bytes", live);
-                json.WriteNumber("old_version_bytes", old);
-            }
+            json.WriteNumber("live_bytes", quota.Live);
+            json.WriteNumber("old_version_bytes", quota.OldVersions);
         }
     }
 }

@@ -11,7 +11,6 @@ using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
 using Paxi.Client.Members;
 using Paxi.Node.Common;
-using Paxi.Node.Compatibility;
 using Paxi.Node.Configuration;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
@@ -49,10 +48,6 @@ internal sealed class DiscoveryClient(
     private static readonly Answer NotANode = new(
         null, "the server there is not a Paxi node, or this is a node's etcd port", IsFinal: true);
     private static readonly Answer Starting = new(null, "the replica there has not started yet");
-    private static readonly Answer TooOld = new(
-        null,
-        "the replica there is too old to provide its configuration; upgrade it, or use --config FILE",
-        IsFinal: true);
     private static readonly Answer NotAServer = new(
         null, "the replica there is embedded in an application, and this needs a paxi server", IsFinal: true);
 
@@ -343,7 +338,7 @@ internal sealed class DiscoveryClient(
         var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellation));
         return response.StatusCode switch
         {
-            HttpStatusCode.OK => OldReplicas.IsVoterList(body) ? TooOld : Read(body) with { Rest = there.Rest },
+            HttpStatusCode.OK => Read(body) with { Rest = there.Rest },
             _ when response.Headers.Contains(WaitingHeader) =>
                 new Answer(null, ValueText.Show(Encoding.UTF8.GetBytes(body.TrimEnd()), MaxReasonLength)),
             >= HttpStatusCode.BadGateway =>
@@ -369,12 +364,12 @@ internal sealed class DiscoveryClient(
         var route = ContactRoutes.Of(system).To(there.Remote);
         try
         {
-            // A server starts its address book first, so a replica without one runs a release without discovery.
+            // A server starts its address book first, and serves its configuration only once its replica exists.
             var hasReplica = there.Remote.System == PaxiSettings.SystemName
                 && await FindAsync(ReplicaHandle.ReplicaName) is not null;
             if (await RosterLookup.FindAsync(system, there.Remote, AskTimeout, cancellation) is not { } roster)
             {
-                return hasReplica ? TooOld : null;
+                return null;
             }
 
             var isEmbedded = RosterLookup.IsEmbedded(roster);

@@ -6,7 +6,6 @@ using Paxi.Client.Api;
 using Paxi.Client.Members;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
-using Paxi.Node.HttpCommon;
 using Paxi.Remoting.Configuration;
 using Paxi.Remoting.Discovery;
 using Paxi.Remoting.Security;
@@ -21,8 +20,6 @@ namespace Paxi.Node.Embedded;
 /// </summary>
 internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
 {
-    private const string OldApplication = "its release of Paxi does not support this command; upgrade the application";
-
     /// <summary>The timeout for one response. For the first one, it includes the handshake.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
@@ -43,7 +40,7 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         ReplicaAddress replica, TimeSpan? timeout, CancellationToken cancellation)
     {
         var (roster, info) = await FindAsync(replica, timeout, cancellation);
-        return new AdminConnection(_system.Value, roster, Checked(info, replica, RosterLookup.IsEmbedded(roster)));
+        return new AdminConnection(_system.Value, roster, Checked(info, replica));
     }
 
     /// <summary>Also works with a server that has a REST port. The caller must check the cluster ID.</summary>
@@ -77,11 +74,6 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         }
 
         var listens = await Listeners.ListensAsync(replica, cancellation) == true;
-        if (listens && await HasEmbeddedReplicaAsync(replica.Remote, limit).WaitAsync(cancellation))
-        {
-            throw new AdminException(AdminOutcome.Unsupported, OldApplication);
-        }
-
         throw new AdminException(
             AdminOutcome.Unreachable,
             listens ? "the port is open, but no replica answers; it may be starting, or need TLS" : "cannot connect");
@@ -95,20 +87,6 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         return ContactChannel.At(contact, 0, contact.System);
     }
 
-    /// <summary>The embedded replicas of early releases have no roster.</summary>
-    private async Task<bool> HasEmbeddedReplicaAsync(Address address, TimeSpan timeout)
-    {
-        try
-        {
-            return await RosterLookup.FindReplicaAsync(_system.Value, address, timeout) is { } replica
-                && RosterLookup.IsEmbedded(replica);
-        }
-        catch (AskTimeoutException)
-        {
-            return false;
-        }
-    }
-
     public async ValueTask DisposeAsync()
     {
         if (_system.IsValueCreated)
@@ -117,11 +95,11 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         }
     }
 
-    private ClusterInfo Checked(ClusterInfo info, ReplicaAddress replica, bool isEmbedded)
+    private ClusterInfo Checked(ClusterInfo info, ReplicaAddress replica)
     {
         if (!info.ServesAdmin && !info.ServesBackups)
         {
-            throw new AdminException(AdminOutcome.Unsupported, isEmbedded ? OldApplication : ReplicaApi.NoHttpAddress);
+            throw new AdminException(AdminOutcome.Unreachable, "its replica has not started yet");
         }
 
         var isForeign = ClusterIdSetting.Read(settings.Section) is > 0 and var expected

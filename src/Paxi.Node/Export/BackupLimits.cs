@@ -4,7 +4,7 @@ namespace Paxi.Node.Export;
 
 /// <summary>
 /// The limits that commands have set in a cluster, and that no configuration file therefore has. Sizes are in bytes,
-/// and null means not set or not known. Earlier releases ignore this field of a backup's last line.
+/// and null means not set or not known. They are a field of a backup's last line.
 /// </summary>
 internal sealed record BackupLimits(long? Quota, long? HistoryBytes, long? MaxVersions, long? MaxOldVersionBytes)
 {

@@ -4,7 +4,7 @@ namespace Paxi.Node.Export;
 
 /// <summary>
 /// The metadata that a backup of <c>wpaxos</c> saves besides its keys. It is in the last line, because a sweep during
-/// the backup may raise the floors (see ClockFloor.cs). Earlier releases ignore it, and can still restore.
+/// the backup may raise the floors (see ClockFloor.cs).
 /// </summary>
 /// <param name="Time">When the backup ended, in microseconds since 1970.</param>
 /// <param name="Revision">The highest revision of a saved key, or the revision floor if that is higher.</param>

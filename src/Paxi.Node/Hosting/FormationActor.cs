@@ -28,8 +28,6 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
     /// <summary>How long the first seed node, and then each voter with a lower ID, has to form the cluster.</summary>
     private const int RoundsPerVoter = 2;
 
-    private const int MaxRemoved = 256;
-
     private static readonly TimeSpan s_round = TimeSpan.FromSeconds(2);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
@@ -43,7 +41,6 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
 
     /// <summary>The voters that were heard in any round, and whose processes may still run.</summary>
     private readonly HashSet<Address> _everHeard = [];
-    private string[] _removed = [];
     private (int Rank, int Rounds) _waited;
     private bool _hasEntry;
 
@@ -157,7 +154,6 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
 
     private void OnRemoved(UniqueAddress node)
     {
-        _removed = [.. _removed.TakeLast(MaxRemoved - 1), NameOf(node)];
         if (node == _cluster.SelfUniqueAddress
             && CoordinatedShutdown.Get(Context.System).ShutdownReason is not CoordinatedShutdown.ClrExitReason)
         {
@@ -169,12 +165,10 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
     private ClusterPicture Picture()
     {
         var state = _cluster.State;
-        var silent = state.Unreachable.Select(static member => NameOf(member.UniqueAddress)).ToArray();
-        var heard = state.Members.Select(static member => NameOf(member.UniqueAddress)).Except(silent).ToArray();
-        return new(NameOf(_cluster.SelfUniqueAddress), _cluster.IsTerminated ? [] : heard, silent, _removed)
-        {
-            Uptime = (long)Context.System.Uptime.TotalSeconds,
-        };
+        var heard = state.Members.Except(state.Unreachable).Select(static member => NameOf(member.UniqueAddress));
+        return new(
+            NameOf(_cluster.SelfUniqueAddress), _cluster.IsTerminated ? [] : [.. heard],
+            (long)Context.System.Uptime.TotalSeconds);
     }
 
     private sealed record RoundEnded : INoSerializationVerificationNeeded;

@@ -8,7 +8,7 @@ using Paxi.Remoting.Discovery;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Stops a node without users before it joins a cluster that has them. Every release denies an unknown token if and
+/// Stops a node without users before it joins a cluster that has them. A replica denies an unknown token if and
 /// only if it has users.
 /// </summary>
 internal static class JoinAccessCheck
@@ -42,7 +42,7 @@ internal static class JoinAccessCheck
         }
         catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
         {
-            // Embedded and old replicas provide no configuration, but can be joined.
+            // Embedded replicas provide no configuration, but can be joined.
             return fault is DeniedException;
         }
     }

@@ -10,9 +10,6 @@ internal enum AnswerKind
     /// <summary>The replica has begun the work, and has responded before its end.</summary>
     InProgress,
 
-    /// <summary>The replica's release does not know the request, and has listed the voters instead.</summary>
-    Outdated,
-
     /// <summary>The request is invalid, or the connection has failed. Nothing was done.</summary>
     Failed,
 

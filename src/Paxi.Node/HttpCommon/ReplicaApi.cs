@@ -17,6 +17,7 @@ namespace Paxi.Node.HttpCommon;
 internal sealed class ReplicaApi : IDisposable
 {
     public const string NoHttpAddress = "has no http-address in the configuration";
+    public const string NotAReplica = "the server at this address is not a Paxi replica";
 
     /// <summary>
     /// The timeout of one call. A replica takes up to a second to collect its status if one of its roles does not

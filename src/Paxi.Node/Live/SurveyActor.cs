@@ -24,7 +24,7 @@ internal sealed class SurveyActor(
 
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>After this silence, the status is requested too: embedded and 0.1.0 replicas send no reports.</summary>
+    /// <summary>After this silence, the status is requested too: embedded replicas send no reports.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1.5);
 
     /// <summary>After this silence, a replica counts as down. <c>web/live/view.ts</c> has the same limit.</summary>

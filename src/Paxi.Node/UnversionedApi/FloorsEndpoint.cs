@@ -26,7 +26,7 @@ internal sealed record FloorsStatus(
     /// <inheritdoc cref="PlacementAnswer.RaisesExistingKeys"/>
     public bool RaisesExistingKeys { get; init; }
 
-    /// <summary>The voters of the epoch, including the old ones of a joint epoch. Empty up to release 0.5.0.</summary>
+    /// <summary>The voters of the epoch, including the old ones of a joint epoch.</summary>
     public IReadOnlyList<string> Voters { get; init; } = [];
 
     /// <param name="settings">The section <c>paxi</c>.</param>
@@ -45,7 +45,7 @@ internal sealed record FloorsStatus(
         };
     }
 
-    /// <summary>Null for another text, such as the list of voters with which earlier releases answer.</summary>
+    /// <summary>Null for another text.</summary>
     public static FloorsStatus? Parse(string? text)
     {
         try

@@ -12,10 +12,7 @@ namespace Paxi.Node.UnversionedApi;
 /// <summary>A request to transfer leadership. REST and etcd's API share its access rule and its messages.</summary>
 internal static class LeaderTransfer
 {
-    /// <summary>
-    /// The parameter of <c>/members</c> that names the next leader. A new path would be a key for older replicas, which
-    /// a POST would overwrite.
-    /// </summary>
+    /// <summary>The parameter of <c>/members</c> that names the next leader.</summary>
     public const string Parameter = "leader";
 
     /// <summary>Shorter than the timeout of the command line's REST calls.</summary>
@@ -55,8 +52,7 @@ internal static class LeaderTransfer
             TransferOutcome.NotSupported => $"{algorithm} has no single leader that can be moved",
             TransferOutcome.InProgress => "another leadership transfer is in progress; try again when it has ended",
             TransferOutcome.TargetUnavailable =>
-                $"{target} cannot take over: it is unreachable, lagging or stopping, does not reach a quorum, "
-                + "or runs release 0.2.0 or earlier",
+                $"{target} cannot take over: it is unreachable, lagging or stopping, or does not reach a quorum",
             _ => $"the transfer to {target} timed out and may still complete",
         };
 

@@ -5,7 +5,7 @@ using Paxi.Actors.Epochs;
 namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
-/// The body of <c>/members</c>, such as <c>epoch 3: 1.1, 1.2</c>. The commands of every release parse it, so it is a
+/// The body of <c>/members</c>, such as <c>epoch 3: 1.1, 1.2</c>. Commands and scripts parse it, so it is a
 /// fixed format, which only this class writes and reads.
 /// </summary>
 internal static class MembersLine

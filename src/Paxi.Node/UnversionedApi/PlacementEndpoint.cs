@@ -11,7 +11,7 @@ namespace Paxi.Node.UnversionedApi;
 
 /// <summary>
 /// Shows and changes the placement. Both are parameters of <c>/members</c>, because they have its permissions, and
-/// because an earlier release would take any other path for a key and store the request.
+/// because a path of its own would hide the key of that name.
 /// </summary>
 /// <param name="settings">The section <c>paxi</c>.</param>
 internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)

@@ -69,8 +69,8 @@ internal sealed record PlacementDocument(int Fz, int Fn, RuleDocument?[] Rules)
 internal sealed record PlacementStatus(
     long Epoch, string? ClusterId, PlacedVoters Current, PlacedVoters? Next, bool Stored, bool OwnerLeases)
 {
-    /// <summary>The home zones in this replica's own settings, by prefix. Releases up to 0.6.0 report none.</summary>
-    public IReadOnlyDictionary<string, ushort>? Homes { get; init; }
+    /// <summary>The home zones in this replica's own settings, by prefix.</summary>
+    public IReadOnlyDictionary<string, ushort> Homes { get; init; } = new Dictionary<string, ushort>();
 
     /// <summary>A hash of the cluster ID, voters and rules, which may stay the same across epochs.</summary>
     public string Digest() => Convert.ToHexStringLower(SHA256.HashData(

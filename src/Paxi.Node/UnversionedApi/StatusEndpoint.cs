@@ -92,7 +92,7 @@ internal sealed record NodeStatus(
     OwnershipStatus? Ownership,
     IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> Roles)
 {
-    /// <summary>Null up to release 0.8.0.</summary>
+    /// <summary>Null only if the replica is older than da70e9b6, which is not supported.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Release { get; init; }
 

@@ -10,13 +10,13 @@ public sealed class AccessVerdictTests
 {
     private const string Protected = """{ "access": { "control": "on", "same_peers": "0", "different_peers": "0" } }""";
     private const string Open = $$"""{ "{{Actors.Replicas.ReplicaHandle.LinksName}}": { "hears": "1.1 1.2" } }""";
-    private const string Old = "{}";
+    private const string Starting = "{}";
 
     [Theory]
     [InlineData(Protected, Open, "Warning: every caller has full access through 1.2")]
-    [InlineData(Protected, Old, "Healthy: it is not reported by 1.2")]
+    [InlineData(Protected, Starting, "Healthy: it is not reported by 1.2")]
     [InlineData(Protected, Protected, null)]
-    [InlineData(Open, Old, null)]
+    [InlineData(Open, Starting, null)]
     public void A_replica_that_reports_no_rules_is_named_if_others_do(string first, string second, string? expected)
     {
         var status = ClusterStatus.Of(

@@ -140,7 +140,6 @@ public sealed class AtTests : CommandLineSpec
     [InlineData("http://", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}", "not a Paxi node")]
     [InlineData("http://", "HTTP/1.1 200 OK\r\nContent-Length: 9999999\r\n\r\n", "not a Paxi node")]
     [InlineData("http://", "HTTP/1.1 302 Found\r\nLocation: /\r\nContent-Length: 0\r\n\r\n", "not a Paxi node")]
-    [InlineData("http://", "HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\nepoch 1: 1.1", "too old")]
     public async Task Another_server_is_a_wrong_address(string scheme, string answer, string part)
     {
         using var server = new TcpListener(IPAddress.Loopback, 0);

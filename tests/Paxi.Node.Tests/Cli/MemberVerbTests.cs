@@ -79,15 +79,16 @@ public sealed class MemberVerbTests : CommandLineSpec
         Assert.Contains("nothing to remove", ran.Error, StringComparison.Ordinal);
     }
 
-    /// <summary>The replicas ignore the new parameters, as those of release 0.3.0 do.</summary>
     [Theory]
-    [InlineData("leave 2 --accept-loss --lock-ttl 5", 1, "upgrade the surviving replicas")]
+    [InlineData("leave 2 --accept-loss --lock-ttl 5", 1, "it cannot be removed")]
     [InlineData("leave 3 --accept-loss --lock-ttl 5", 2, "zone 3 has no voter")]
     [InlineData("leave 2 --accept-loss", 2, "--accept-loss needs --lock-ttl")]
     [InlineData("leave 2 --lock-ttl 5", 2, "--lock-ttl needs --accept-loss")]
     public async Task No_removal_is_requested_if_it_is_impossible_or_complete(string line, int status, string message)
     {
-        Cluster.Replica = (_, _) => (HttpStatusCode.OK, _epoch + ", 2.1\n");
+        Cluster.Replica = (_, path) => path == "/members"
+            ? (HttpStatusCode.OK, _epoch + ", 2.1\n")
+            : (HttpStatusCode.Conflict, "it cannot be removed");
         var ran = await RunAsync(line);
 
         Assert.Equal(status, ran.Status);

@@ -51,7 +51,7 @@ public sealed class OwnershipStatusTests : CommandLineSpec
 
             1.3: connection refused
 
-            Release: 0.8.0 or earlier at 1.1, 1.2.
+            Release: unknown at 1.1, 1.2.
 
             """.ReplaceLineEndings("\n"), ran.Out);
         Assert.Equal((0, ""), (ran.Status, ran.Error));

@@ -154,17 +154,6 @@ public sealed class PlacementVerbTests : CommandLineSpec
         Assert.Equal((3, 2), ((await ApplyAsync("grid.fz = 0")).Status, ChangeRequests));
     }
 
-    [Fact]
-    public async Task A_voter_of_an_earlier_release_is_named()
-    {
-        var upgraded = Cluster.Replica;
-        Cluster.Replica = (port, path) => port == 8182 ? (HttpStatusCode.OK, "epoch 3: 1.1") : upgraded(port, path);
-        var ran = await ApplyAsync("grid.fz = 1");
-
-        Assert.Equal((1, 0), (ran.Status, ChangeRequests));
-        Assert.Contains("1.2 runs an earlier release", ran.Error, StringComparison.Ordinal);
-    }
-
     private Task<Ran> ApplyAsync(string text, params string[] options) =>
         RunAsync(["placement", "apply", Write("rules", text), .. options]);
 }

@@ -57,9 +57,8 @@ public sealed class QuorumCheckTests : CommandLineSpec
         [
             ([new(), new(), null], "No fault tolerance left: .* A failure of 1.1 or 1.2 .* Restart"),
             ([chain, chain, null], "No fault tolerance left: "),
-            ([new(), new() { Heard = "1.1 1.2" }, new() { Heard = "1.1 1.3" }],
+            ([new(), new() { Hears = "1.1 1.2" }, new() { Hears = "1.1 1.3" }],
                 "Degraded: 1.2 and 1.3 .* Check the network"),
-            ([new(), new(), new() { Heard = "1.1 1.3" }], "^(?!.*Degraded).* quorum: 3 of 3"),
             ([dynamo, dynamo, dynamo], "Degraded: .* missing: 1.4. Restart"),
             ([new(), new(), new() { IsDiverged = true }], "left: .* Run `paxi status --id 1.3`"),
             ([new(), new(), stalled], "Disk stalled: .* Check the stalled disk of 1.3"),
@@ -262,7 +261,7 @@ public sealed class QuorumCheckTests : CommandLineSpec
     [Fact]
     public async Task The_json_says_whether_access_rules_differ_or_that_this_is_unknown()
     {
-        var (old, open) = (new Recorded(), new Recorded { Hears = Three });
+        var (starting, open) = (new Recorded(), new Recorded { Hears = Three });
         var equal = open with { Reload = "ok" };
         var pair = equal with { Same = 1 };
 
@@ -273,8 +272,8 @@ public sealed class QuorumCheckTests : CommandLineSpec
         await ExpectAsync("true", pair, open);
         await ExpectAsync("null", pair, equal with { Same = 0 });
         await ExpectAsync("null", pair, null);
-        await ExpectAsync("null", pair, old);
-        await ExpectAsync("null", open, old);
+        await ExpectAsync("null", pair, starting);
+        await ExpectAsync("null", open, starting);
 
         async Task ExpectAsync(string expected, Recorded firstTwo, Recorded? third)
         {
@@ -324,21 +323,14 @@ public sealed class QuorumCheckTests : CommandLineSpec
     [Fact]
     public async Task Replicas_that_do_not_hear_each_other_are_no_quorum()
     {
-        Answer(new() { Heard = "1.1" }, new() { Heard = "1.2" }, new() { Heard = "1.3" });
+        Answer(new() { Hears = "1.1" }, new() { Hears = "1.2" }, new() { Hears = "1.3" });
         Assert.Equal(1, await CheckAsync());
-    }
-
-    [Fact]
-    public async Task A_restarted_replica_counts_before_its_peers_send_their_next_heartbeat()
-    {
-        Answer(new(), new() { Heard = "1.2", Active = "1.1" }, null);
-        Assert.Equal(0, await CheckAsync());
     }
 
     [Fact]
     public async Task A_link_that_works_in_one_direction_is_no_quorum()
     {
-        Answer(new() { Heard = "1.1 1.2" }, new() { Heard = "1.2" }, null);
+        Answer(new() { Hears = "1.1 1.2" }, new() { Hears = "1.2" }, null);
         Assert.Equal(1, await CheckAsync());
     }
 
@@ -414,11 +406,7 @@ public sealed class QuorumCheckTests : CommandLineSpec
 
         public string Voters { get; init; } = Three;
 
-        public string Heard { get; init; } = Three;
-
-        public string Active { get; init; } = "";
-
-        /// <summary>Null for a release without keepalives.</summary>
+        /// <summary>Null for a replica that does not report its links.</summary>
         public string? Hears { get; init; }
 
         public string CatchUp { get; init; } = "none";
@@ -464,12 +452,12 @@ public sealed class QuorumCheckTests : CommandLineSpec
                 "learner": { "catch_up": "{{CatchUp}}" },
                 "links": {
                   {{(Hears is null ? "" : $"\"hears\": \"{Hears}\",")}}
-                  {{(IsDiverged ? "\"diverged\": \"yes\"," : "")}} "active": "{{Active}}"
+                  {{(IsDiverged ? "\"diverged\": \"yes\"," : "")}} "refused": "0"
                 },
                 "epochs": {
                   {{(InSync is null ? "" : $"\"take_part\": \"{InSync}\",")}}
                   "epoch": "{{Epoch}}", "deployment": "{{Cluster}}", "joint": "{{(IsJoint ? "yes" : "no")}}",
-                  "voters": "{{Voters}}", "heard": "{{Heard}}"
+                  "voters": "{{Voters}}"
                 }
               }
             }

@@ -48,7 +48,7 @@ public sealed class StatusVerbTests : CommandLineSpec
 
             1.3: connection refused
 
-            Release: 0.8.0 or earlier at 1.1, 1.2.
+            Release: unknown at 1.1, 1.2.
 
             """.ReplaceLineEndings("\n"), ran.Out);
         Assert.Equal((0, ""), (ran.Status, ran.Error));
@@ -74,7 +74,7 @@ public sealed class StatusVerbTests : CommandLineSpec
 
             1.3: connection refused
 
-            Release: 0.8.0 or earlier at 1.1, 1.2.
+            Release: unknown at 1.1, 1.2.
 
             """.ReplaceLineEndings("\n"), ran.Out);
         ran = await RunAsync("owner 42");
@@ -122,7 +122,7 @@ public sealed class StatusVerbTests : CommandLineSpec
         Assert.Equal(("paxos", "1.1", "3.1.1"),
             (json.GetProperty("algorithm").GetString(), json.GetProperty("leader").GetString(), json.GetProperty("ballot").GetString()));
         Assert.Equal(
-            """{"id":"1.2","state":"running","role":"follower","leader":"1.1","ballot":"3.1.1","executed":117,"lag":3,"release":"0.8.0 or earlier","cluster":"up","address":"akka.tcp://paxi@127.0.0.1:4212","http_address":"http://127.0.0.1:8182","reason":null}""",
+            """{"id":"1.2","state":"running","role":"follower","leader":"1.1","ballot":"3.1.1","executed":117,"lag":3,"release":"unknown","cluster":"up","address":"akka.tcp://paxi@127.0.0.1:4212","http_address":"http://127.0.0.1:8182","reason":null}""",
             json.GetProperty("replicas")[1].GetRawText());
         Assert.Equal(
             """{"id":"1.3","state":"unreachable","role":null,"leader":null,"ballot":null,"executed":null,"lag":null,"release":null,"cluster":"unreachable","address":"akka.tcp://paxi@127.0.0.1:4213","http_address":"http://127.0.0.1:8183","reason":"connection refused"}""",

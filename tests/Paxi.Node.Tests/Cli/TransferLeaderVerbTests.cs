@@ -34,7 +34,6 @@ public sealed class TransferLeaderVerbTests : CommandLineSpec
     [Theory]
     [InlineData(HttpStatusCode.Conflict, "1.1 cannot take over", 1, "1.1 cannot take over")]
     [InlineData(HttpStatusCode.Forbidden, "run it there", 1, "the leader 1.2 refused: run it there")]
-    [InlineData(HttpStatusCode.OK, "epoch 1: 1.1, 1.2", 1, "replica 1.2 runs release 0.2.0 or earlier")]
     [InlineData(HttpStatusCode.Accepted, "it timed out", 3, "it timed out; run `paxi status` to check")]
     [InlineData(HttpStatusCode.BadGateway, "", 3, "the transfer may still complete")]
     public async Task Only_a_confirmed_transfer_succeeds(HttpStatusCode code, string body, int status, string error)

@@ -73,7 +73,7 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     {
         Answer(algorithm, levels);
         (string? Release, string Text)[] cases =
-            [(null, "0.8.0 or earlier runs on 1.3"), ("99.0.0", "99.0.0 runs on 1.3"), (Silent, "no answer from 1.3")];
+            [(null, "unknown runs on 1.3"), ("99.0.0", "99.0.0 runs on 1.3"), (Silent, "no answer from 1.3")];
         foreach (var (release, text) in cases)
         {
             _releases[2] = release;
@@ -123,7 +123,7 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     [Theory]
     [InlineData("1.0.0", "Release: 1.0.0.", "1.0.0")]
     [InlineData(Silent, "Release: 1.0.0 at 1.1, 1.2.", null)]
-    [InlineData(null, "Releases differ: 1.0.0 at 1.1, 1.2; 0.8.0 or earlier at 1.3.", "0.8.0 or earlier")]
+    [InlineData(null, "Releases differ: 1.0.0 at 1.1, 1.2; unknown at 1.3.", "unknown")]
     public async Task The_status_shows_each_release(string? last, string line, string? inJson)
     {
         (_releases[0], _releases[1], _releases[2]) = ("1.0.0", "1.0.0", last);

@@ -30,7 +30,7 @@ public sealed class ExtendedLevelTests(ExtendedLevelTests.OneNode node)
     public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
-    public async Task Every_kind_of_backup_keeps_binary_keys_and_earlier_programs_are_refused()
+    public async Task Every_kind_of_backup_keeps_binary_keys()
     {
         // The values fill more than one page.
         string[] keys = ["61", "80", "C3A9", "EFBFBD", "FD", "FE00", "FF"];
@@ -44,14 +44,6 @@ public sealed class ExtendedLevelTests(ExtendedLevelTests.OneNode node)
             await _store.DeleteRangeAsync(DeleteAll);
             await RunAsync(load, file);
             Assert.Equal(keys, await KeysAsync("00", "00"));
-        }
-
-        await PutAsync("FF");
-        foreach (var query in new[] { "from=journal", "from=state&start=00&end=00&revision=1" })
-        {
-            using var response = await node.Http.GetAsync($"/_paxi/keys?{query}");
-            Assert.Contains(
-                KeysEndpoint.OutdatedReader, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         }
     }
 

@@ -42,10 +42,10 @@ public sealed class ClusterPictureTests
     }
 
     [Fact]
-    public void The_text_has_the_four_lines_of_earlier_releases()
+    public void The_text_has_the_four_lines_of_the_previous_release()
     {
-        Assert.Equal("a\na b\nc\nd uptime=7", new ClusterPicture("a", ["a", "b"], ["c"], ["d"]) { Uptime = 7 }.ToText());
-        Assert.Equal(long.MaxValue, ClusterPicture.Parse("a#1\na#1\n\nb#2")!.Uptime);
+        Assert.Equal("a\na b\n\nuptime=7", new ClusterPicture("a", ["a", "b"], 7).ToText());
+        Assert.Equal(7, ClusterPicture.Parse("a\na b\nc\nd uptime=7")!.Uptime);
     }
 
     private static ClusterPicture Of(string self, string heard, long uptime) =>

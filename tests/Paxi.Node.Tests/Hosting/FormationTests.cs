@@ -110,7 +110,7 @@ public sealed class FormationTests
         {
             if (!questions.Contains(Sender.Path.Address))
             {
-                Sender.Tell(new ClusterPicture("first", [], [], []).ToText());
+                Sender.Tell(new ClusterPicture("first", [], 0).ToText());
             }
 
             questions.Enqueue(Sender.Path.Address);

@@ -32,7 +32,7 @@ public sealed class PageTests
         await UntilAsync("the delay is in the round trip", report =>
             (long?)report["links"]!["1.1"]!["round_trip_us"] >= 50_000 && (long?)report["clients"]?["answered"] > 0);
 
-        // As a node of 0.1.0.
+        // Like an embedded replica, it now sends no reports.
         await (await cluster[2].System.ActorSelection($"/user/{ReporterActor.Name}").ResolveOne(TimeSpan.FromSeconds(5)))
             .GracefulStop(TimeSpan.FromSeconds(5));
         await UntilAsync("1.2 tells its status alone", report => report["links"] is null && (string?)report["state"] == "running");

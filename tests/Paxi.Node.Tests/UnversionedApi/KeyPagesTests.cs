@@ -42,15 +42,11 @@ public sealed class KeyPagesTests
     {
         var (first, joint) = (After(3), After(3).ToJoint([new(1, 1), new(1, 2)]));
         var afterLoss = joint.ToFinal() with { Generation = After(4).Generation };
-        Assert.True(Of(first).Matches(Of(After(9))));
-        Assert.All([joint, afterLoss, Changed(first)], later => Assert.False(Of(first).Matches(Of(later))));
-        Assert.False(Of(joint).Matches(Of(afterLoss)));
+        Assert.Equal(Of(first), Of(After(9)));
+        Assert.All([joint, afterLoss, Changed(first)], later => Assert.NotEqual(Of(first), Of(later)));
+        Assert.NotEqual(Of(joint), Of(afterLoss));
 
-        // An earlier release names only the epoch.
-        Assert.True(Of(first).Matches(Of(first) with { Quorums = null }));
-        Assert.False((Of(first) with { Quorums = null }).Matches(Of(After(4)) with { Quorums = null }));
-
-        static ListEpoch Of(Epoch epoch) => new(KeyListing.EpochOf(epoch), KeyListing.QuorumsOf(epoch));
+        static string Of(Epoch epoch) => KeyListing.QuorumsOf(epoch);
     }
 
     [Fact]

@@ -14,7 +14,7 @@ namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
 /// <c>bump-revision</c> for wpaxos. The fence floor (the lower bound of fencing tokens) affects only locks without a
-/// record, and all releases must execute a write identically, so this command rewrites the other locks.
+/// record, and all replicas must execute a write identically, so this command rewrites the other locks.
 /// </summary>
 internal sealed class FloorBump(
     CliContext context, StoreCall call, IClusterAccess cluster, ClusterProtocol protocol,

@@ -115,7 +115,7 @@ internal sealed class ChangeRequest<T>(IClusterAccess cluster, AdminCall<T> requ
         return null;
     }
 
-    /// <summary>Releases up to 0.3.0 hold a request for only 2 s, and later ones for at most an hour.</summary>
+    /// <summary>A replica holds a request for at most an hour, and removing a lost zone can take longer.</summary>
     /// <returns>Null if the limit is reached.</returns>
     private async Task<ReplicaAnswer<T>?> PollAfterEarlyResponseAsync(
         ReplicaId driver, WaitLimit limit, CancellationToken cancellation)

@@ -99,7 +99,7 @@ internal sealed class JoinOptions
             throw new UsageException($"--id {id}: no such replica in {settings.Source}; {OwnAddress}");
         }
 
-        // A single Akka address needs no bootstrap configuration, so it works with replicas of every release.
+        // A single Akka address needs no bootstrap configuration, so it may be that of an embedded replica.
         if (join is not null && (join.Contains(',') || !join.Contains(".tcp://", StringComparison.OrdinalIgnoreCase)))
         {
             var target = new JoinTarget(Contact.ParseList(_join.Name, join));

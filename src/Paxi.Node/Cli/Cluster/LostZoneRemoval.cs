@@ -72,15 +72,8 @@ internal sealed class LostZoneRemoval(
             ExtraTime = TimeSpan.FromSeconds(2 * lockSeconds),
         };
         var result = await request.SendAsync(Survivors, cancellation);
-
-        // Releases up to 0.3.0 ignore the parameters, and list the voters.
-        return result.Value?.Members.Any(voter => voter.Zone == zone) == true
-            ? End(ExitStatus.Failed, NeedsUpgrade("a survivor"))
-            : result.Report(context, "leave", "repeat the command to continue", print);
+        return result.Report(context, "leave", "repeat the command to continue", print);
     }
-
-    private static string NeedsUpgrade(string replica) =>
-        $"{replica} runs a release that cannot remove a lost zone; upgrade the surviving replicas first";
 
     /// <returns>Null if the report of possible data loss was printed; otherwise why there is none.</returns>
     private async Task<string?> ReportAsync(CancellationToken cancellation)
@@ -88,7 +81,7 @@ internal sealed class LostZoneRemoval(
         var answer = await MemberSubcommands.AskAsync(cluster, Survivors, AdminCalls.Loss(zone), cancellation);
         if (answer.Value is not { } report)
         {
-            return answer.Problem ?? NeedsUpgrade($"{answer.Id}");
+            return answer.Problem;
         }
 
         context.Error.WriteLine(report.Text.TrimEnd());

@@ -155,9 +155,9 @@ internal static class QuotaSubcommand
         }
 
         table.Print(context);
-        if (ReplicaQuota.Fullest(status) is { Parts: var (live, old) } fullest)
+        if (ReplicaQuota.Fullest(status) is { } fullest)
         {
-            context.Out.WriteLine(StoreQuota.DescribeUsage(fullest.Id, fullest.Used, live, old));
+            context.Out.WriteLine(StoreQuota.DescribeUsage(fullest.Id, fullest.Used, fullest.Live, fullest.OldVersions));
         }
 
         return ExitStatus.Good;

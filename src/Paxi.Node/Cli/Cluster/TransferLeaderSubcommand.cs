@@ -85,12 +85,6 @@ internal static class TransferLeaderSubcommand
                 : Fail(context, ExitStatus.Failed, problem);
         }
 
-        if (answer.Kind == AnswerKind.Outdated)
-        {
-            return Fail(context, ExitStatus.Failed,
-                $"replica {answer.Id} runs release 0.2.0 or earlier, which cannot transfer leadership; upgrade it");
-        }
-
         var (isDone, text) = answer.Value!;
         if (!isDone)
         {

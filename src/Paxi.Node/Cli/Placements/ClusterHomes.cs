@@ -20,7 +20,7 @@ internal sealed class ClusterHomes
         ReplicaId[] voters = [.. placed.Read().Voters.Where(reports.ContainsKey)];
         _homes =
         [
-            .. from prefix in voters.SelectMany(voter => reports[voter].Homes?.Keys ?? []).Distinct()
+            .. from prefix in voters.SelectMany(voter => reports[voter].Homes.Keys).Distinct()
                    .Order(StringComparer.Ordinal)
                from agreeing in voters.GroupBy(voter => ZoneOf(reports[voter], prefix))
                select new Home(prefix, agreeing.Key, [.. agreeing.Select(static voter => voter.ToString())]),
@@ -86,7 +86,7 @@ internal sealed class ClusterHomes
         && _homes.All(home => zones.TryGetValue(home.Prefix, out var zone) && zone == home.Zone);
 
     private static ushort? ZoneOf(PlacementStatus report, string prefix) =>
-        report.Homes is { } homes && homes.TryGetValue(prefix, out var zone) ? zone : null;
+        report.Homes.TryGetValue(prefix, out var zone) ? zone : null;
 
     /// <param name="Zone">Null if these replicas do not list the prefix.</param>
     private sealed record Home(string Prefix, ushort? Zone, string[] Replicas);

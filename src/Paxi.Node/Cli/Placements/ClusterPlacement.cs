@@ -10,8 +10,7 @@ namespace Paxi.Node.Cli.Placements;
 /// <summary>The placement of a running cluster, as its replicas report it.</summary>
 /// <param name="Status">The answer with the newest epoch.</param>
 /// <param name="Drivers">The voters that report the same voters and rules, highest epoch first.</param>
-/// <param name="Outdated">The voters that run a release without placement rules.</param>
-internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Drivers, ReplicaId[] Outdated)
+internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Drivers)
 {
     public required ClusterHomes Homes { get; init; }
 
@@ -20,15 +19,12 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
     {
         var answers = await cluster.Admin.AskAllAsync(cluster.Settings.Replicas, AdminCalls.Placement, cancellation);
         AdminClient.RequireSupport(answers);
-        ReplicaId[] outdated =
-            [.. answers.Where(static answer => answer.Kind == AnswerKind.Outdated).Select(static answer => answer.Id)];
         var reports = answers.Where(static answer => answer.Value is not null)
             .ToDictionary(static answer => answer.Id, static answer => answer.Value!);
         if (reports.Values.MaxBy(static status => status.Epoch) is not { } newest)
         {
             throw new NoAnswerException(answers.FirstOrDefault(static one => one.Kind == AnswerKind.Conflict)?.Problem
-                ?? (outdated.Length > 0 ? UpgradeFirst(outdated)
-                    : $"no replica answers ({answers[0].Id}: {answers[0].Problem ?? "not a Paxi replica"})"));
+                ?? $"no replica answers ({answers[0].Id}: {answers[0].Problem ?? ReplicaApi.NotAReplica})");
         }
 
         if (reports.Values.Select(static status => status.ClusterId).OfType<string>().Distinct().Count() > 1)
@@ -40,16 +36,13 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
         var voters = newest.Current.Read().Voters;
         var drivers = voters.Where(voter => reports.GetValueOrDefault(voter)?.Digest() == newest.Digest())
             .OrderByDescending(voter => reports[voter].Epoch);
-        return new ClusterPlacement(newest, [.. drivers], [.. outdated.Intersect(voters)])
-        {
-            Homes = new ClusterHomes(newest.Current, reports),
-        };
+        return new ClusterPlacement(newest, [.. drivers]) { Homes = new ClusterHomes(newest.Current, reports) };
     }
 
     /// <summary>Why no change can begin now; null if one can be requested.</summary>
     /// <param name="endsChange">Whether the request repeats or rolls back the change in progress.</param>
-    public string? FindObstacle(bool endsChange) => Outdated.Length > 0 ? UpgradeFirst(Outdated)
-        : Status.Next is not null && !endsChange
+    public string? FindObstacle(bool endsChange) =>
+        Status.Next is not null && !endsChange
             ? "another change is in progress; try again when `paxi placement` no longer shows it"
         : Drivers.Length == 0 ? "no voter answers; run `paxi status`"
         : null;
@@ -59,8 +52,4 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
         IClusterAccess cluster, Placement wanted, CancellationToken cancellation) =>
         new ChangeRequest<PlacementStatus>(cluster, AdminCalls.ChangePlacement(Status, wanted))
             .SendAsync(Drivers, cancellation);
-
-    private static string UpgradeFirst(ReplicaId[] outdated) =>
-        $"{string.Join(", ", outdated)} {(outdated.Length == 1 ? "runs" : "run")} an earlier release without placement "
-        + "rules; upgrade every replica first";
 }

@@ -72,7 +72,7 @@ internal sealed class PlacementApply(CliContext context, IClusterAccess cluster,
 
         if (!isStored)
         {
-            lines.Add("first placement: afterwards, replicas of release 0.3.0 or earlier cannot join");
+            lines.Add("first placement: the cluster stores it, and no longer takes it from the configuration");
         }
 
         return lines;

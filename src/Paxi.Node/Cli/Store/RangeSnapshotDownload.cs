@@ -6,7 +6,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.KeyValue.Mvcc;
 using Paxi.Node.Backups;
-using Paxi.Node.Compatibility;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
@@ -110,13 +109,11 @@ internal sealed class RangeSnapshotDownload(IClusterAccess cluster, IPaxiClient 
                 }
 
                 await JournalDownload.RequireSuccessAsync(response, timeout.Token);
-                problems.Add($"{id}: its release cannot send a frozen state");
+                problems.Add($"{id}: {ReplicaApi.NotAReplica}");
             }
             catch (Exception problem) when (IsOfTheReplica(problem, cancellation))
             {
-                problems.Add(OldReplicas.LacksSnapshotReads(problem.Message)
-                    ? $"{id}: its release cannot send a frozen state"
-                    : $"{id}: {Reason(problem)}");
+                problems.Add($"{id}: {Reason(problem)}");
             }
             finally
             {

@@ -33,7 +33,7 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
 
     /// <summary>
     /// Changes the <c>paxi</c> section to enable revisions as early as possible, so that the first etcd call works even
-    /// if a voter is down. The result is not sent to joining nodes, because earlier releases lack the setting.
+    /// if a voter is down. The result is not sent to joining nodes, which may have no etcd port.
     /// </summary>
     public static Config WithRevisions(Config section) => section.GetString("store.revisions") == "on-use"
         ? ConfigurationFactory.ParseString("store.revisions = on").WithFallback(section)
