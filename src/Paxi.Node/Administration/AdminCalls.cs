@@ -4,7 +4,6 @@ using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Quotas;
 using Paxi.Node.Common;
 using Paxi.Node.UnversionedApi;
@@ -29,7 +28,10 @@ internal sealed record Accepted;
 /// <param name="IsDone">Otherwise, the transfer may still complete.</param>
 internal sealed record LeaderMove(bool IsDone, string Text);
 
-/// <summary>Every request that a subcommand sends through <see cref="AdminClient"/>.</summary>
+/// <summary>
+/// The requests that must work over either port. An embedded replica has no REST port, and with TLS, the Akka.Remote
+/// port refuses a caller that has only a token.
+/// </summary>
 internal static class AdminCalls
 {
     private static readonly JsonSerializerOptions s_json =
@@ -46,9 +48,6 @@ internal static class AdminCalls
 
     public static AdminCall<ClusterInfo> Configuration { get; } =
         new(ClusterInfoEndpoint.Path, ClusterInfo.Parse, static remote => Task.FromResult(remote.Info));
-
-    public static AdminCall<FloorsStatus> Floors { get; } =
-        new(FloorsEndpoint.ReadPath, FloorsStatus.Parse, static remote => remote.ReadFloorsAsync());
 
     public static AdminCall<PlacementStatus> Placement { get; } =
         new(PlacementEndpoint.ReadPath, PlacementStatus.Parse, static remote => remote.ReadPlacementAsync());
@@ -82,10 +81,6 @@ internal static class AdminCalls
     public static AdminCall<Accepted> ChangeQuota(long version, long bytes) => new(
         Invariant($"/{QuotaEndpoint.Path}?size={(bytes == 0 ? QuotaEndpoint.Default : bytes)}&version={version}"),
         static _ => new(), remote => remote.ChangeQuotaAsync(new ChangeQuota(version, bytes)));
-
-    public static AdminCall<Accepted> RaiseFloors(RaiseFloors floors) => new(
-        Invariant($"/members?{FloorsEndpoint.Parameter}={floors.Revision},{floors.Fence}"),
-        static _ => new(), remote => remote.RaiseFloorsAsync(floors));
 
     public static AdminCall<LeaderMove> TransferLeadership(ReplicaId target) => new(
         $"/members?{LeaderTransfer.Parameter}={target}",

@@ -67,11 +67,34 @@ internal sealed class AdminClient(ReplicaApi rest, AdminChannel? channel) : IDis
     {
         if (replica.Rest is null)
         {
-            return await AskOverRemoteAsync(replica, request, cancellation);
+            return await AskOverRemoteAsync(replica, request.OverRemote, cancellation);
         }
 
         var (id, kind, problem, body) = await rest.SendAsync(replica, request.Path, request.Json, cancellation);
         return new(id, kind, problem, body is null ? null : request.Parse(body));
+    }
+
+    /// <summary>Uses Akka.Remote even if the replica has a REST address.</summary>
+    /// <exception cref="OperationCanceledException">The caller's own cancellation.</exception>
+    public async Task<ReplicaAnswer<T>> AskOverRemoteAsync<T>(
+        ReplicaAddress replica, Func<RemoteAdmin, Task<T>> request, CancellationToken cancellation)
+        where T : class
+    {
+        if (channel is null)
+        {
+            return new(replica.Id, AnswerKind.Unsupported, ReplicaApi.NoHttpAddress);
+        }
+
+        try
+        {
+            var connection = await channel.ConnectAsync(replica, ConnectTimeout, cancellation);
+            var remote = new RemoteAdmin(connection, rest.Timeout ?? AdminChannel.DefaultTimeout, cancellation);
+            return new(replica.Id, AnswerKind.Done, null, await request(remote));
+        }
+        catch (AdminException failure)
+        {
+            return new(replica.Id, KindOf(failure.Outcome), failure.Message);
+        }
     }
 
     public void Dispose() => rest.Dispose();
@@ -86,25 +109,4 @@ internal sealed class AdminClient(ReplicaApi rest, AdminChannel? channel) : IDis
         AdminOutcome.Silent => AnswerKind.ConnectTimedOut,
         _ => AnswerKind.Unknown,
     };
-
-    private async Task<ReplicaAnswer<T>> AskOverRemoteAsync<T>(
-        ReplicaAddress replica, AdminCall<T> request, CancellationToken cancellation)
-        where T : class
-    {
-        if (channel is null)
-        {
-            return new(replica.Id, AnswerKind.Unsupported, ReplicaApi.NoHttpAddress);
-        }
-
-        try
-        {
-            var connection = await channel.ConnectAsync(replica, ConnectTimeout, cancellation);
-            var remote = new RemoteAdmin(connection, rest.Timeout ?? AdminChannel.DefaultTimeout, cancellation);
-            return new(replica.Id, AnswerKind.Done, null, await request.OverRemote(remote));
-        }
-        catch (AdminException failure)
-        {
-            return new(replica.Id, KindOf(failure.Outcome), failure.Message);
-        }
-    }
 }

@@ -37,7 +37,7 @@ internal sealed class RemoteAdmin(AdminConnection connection, TimeSpan timeout, 
     public async Task<FloorsStatus> ReadFloorsAsync() =>
         KnownProtocols.Named(Settings.Algorithm) is { Promises.PlacementRules: true }
             ? FloorsStatus.Of(Info.From, await ReadEpochAsync(), Settings.Section)
-            : throw NeedsRest();
+            : throw AdminException.Reported(AdminOutcome.Refused, $"{Settings.Algorithm} stores no floors");
 
     public async Task<PlacementStatus> ReadPlacementAsync() =>
         PlacementStatus.Of(await ReadPlacedEpochAsync(), Settings.Section);

@@ -44,19 +44,6 @@ internal sealed record FloorsStatus(
             Voters = [.. epoch.Voters.Union(epoch.Before).Select(static voter => voter.ToString())],
         };
     }
-
-    /// <summary>Null for another text.</summary>
-    public static FloorsStatus? Parse(string? text)
-    {
-        try
-        {
-            return text is ['{', ..] ? JsonSerializer.Deserialize<FloorsStatus>(text, PlacementDocument.Json) : null;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
 }
 
 /// <summary>
@@ -66,8 +53,9 @@ internal sealed record FloorsStatus(
 /// <param name="settings">The section <c>paxi</c>.</param>
 internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
 {
-    public const string ReadPath = "/members?with=floors";
     public const string Parameter = "floors";
+
+    private const string ReadPath = "/members?with=floors";
 
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(2);
 

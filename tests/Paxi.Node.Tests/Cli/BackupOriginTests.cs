@@ -81,7 +81,7 @@ public sealed class BackupOriginTests : CommandLineSpec
     {
         await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("m2paxos"));
         Cluster.Store = replica.Client;
-        Cluster.RunWithoutFloors("m2paxos");
+        Cluster.Algorithm = "m2paxos";
         var file = Write("file", $$"""
             {"paxi_export":1,"revision":0}
             {"key":"a","value":"v"}

@@ -7,7 +7,6 @@ using Paxi.Node.Administration;
 using Paxi.Node.Cli;
 using Paxi.Node.Embedded;
 using Paxi.Node.HttpCommon;
-using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Tests.Cli;
 
@@ -57,16 +56,6 @@ internal sealed class FakeCluster : IClusterAccess
     public IReadOnlyCollection<string> Requests => _handler.Requests;
 
     public int Disposed { get; private set; }
-
-    /// <summary>The replicas report that protocol, and answer like a release without floors.</summary>
-    public void RunWithoutFloors(string algorithm)
-    {
-        var others = Replica;
-        Algorithm = algorithm;
-        Replica = (port, path) => path.EndsWith(FloorsEndpoint.ReadPath, StringComparison.Ordinal)
-            ? (HttpStatusCode.OK, "epoch 1")
-            : others(port, path);
-    }
 
     public Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {

@@ -198,7 +198,7 @@ public sealed class LeaseImportTests : CommandLineSpec
     {
         var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(algorithm));
         Cluster.Store = replica.Client;
-        Cluster.RunWithoutFloors(algorithm);
+        Cluster.Algorithm = algorithm;
         return replica;
     }
 }

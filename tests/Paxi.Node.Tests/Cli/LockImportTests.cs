@@ -84,7 +84,7 @@ public sealed class LockImportTests : CommandLineSpec
     {
         var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(algorithm));
         Cluster.Store = replica.Client;
-        Cluster.RunWithoutFloors(algorithm);
+        Cluster.Algorithm = algorithm;
         return replica;
     }
 

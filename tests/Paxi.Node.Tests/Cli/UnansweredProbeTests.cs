@@ -1,10 +1,10 @@
-using System.Net;
 using System.Reflection;
-using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 using Paxi.Node.Backups;
+using Paxi.Node.Cli.Backups;
+using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 using Paxi.Protocols;
 using Paxi.TestKit;
@@ -46,23 +46,30 @@ public sealed class UnansweredProbeTests : CommandLineSpec
         Assert.Null(await replica.Client.GetStringAsync("k"));
     }
 
-    /// <param name="answer">What 1.1 reports as the voter, or another text. The other replicas are down.</param>
     [Theory]
-    [InlineData("import", null, "^1 .*no voter reports them.*connection refused")]
-    [InlineData("restore", null, "^1 .*no voter reports them.*connection refused")]
-    [InlineData("restore", "1.2", "^1 .*no voter reports them.*no vote")]
-    [InlineData("restore", "1.1", "^1 .*paxi upgrade finish")]
-    public async Task Nothing_is_written_unless_wpaxos_can_raise_its_floors(string verb, string? answer, string result)
+    [InlineData("import")]
+    [InlineData("restore")]
+    public async Task Nothing_is_written_unless_wpaxos_can_raise_its_floors(string verb)
     {
         await using var replica = await StartAsync("wpaxos", static _ => false);
-        var report = new FloorsStatus(1, 0, 0, 0, CanRaise: false, null) { Voters = [answer ?? ""] };
-        var body = answer is "1.1" or "1.2" ? JsonSerializer.Serialize(report, PlacementDocument.Json) : answer;
-        Cluster.Replica = (port, _) => port == 8181 && body is not null ? (HttpStatusCode.OK, body) : null;
 
         var run = await RunAsync(verb, FileWith("k", "v"));
 
-        Assert.Matches($"(?s){result}", $"{run.Status} {run.Error}");
+        Assert.Matches("(?s)^1 .*no voter reports them", $"{run.Status} {run.Error}");
         Assert.Null(await replica.Client.GetStringAsync("k"));
+    }
+
+    [Theory]
+    [InlineData("1.2", "no voter reports them.*1.1: it has no vote.*1.2: cannot connect")]
+    [InlineData("1.1", "paxi upgrade finish")]
+    public void Only_a_voter_shows_that_the_cluster_cannot_store_floors(string voter, string reason)
+    {
+        var report = new FloorsStatus(1, 0, 0, 0, CanRaise: false, null) { Voters = [voter] };
+
+        var obstacle = FloorsObstacle.Of(
+            [new(new(1, 1), AnswerKind.Done, null, report), new(new(1, 2), AnswerKind.Failed, "cannot connect")]);
+
+        Assert.Matches(reason, obstacle.Reason);
     }
 
     [Fact]

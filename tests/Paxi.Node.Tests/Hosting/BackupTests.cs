@@ -11,6 +11,7 @@ using Paxi.Node.Cli.Backups;
 using Paxi.Node.Cli.Store;
 using Paxi.Node.Export;
 using Paxi.Shared;
+using Paxi.TestKit;
 using Paxi.Tests;
 using Xunit;
 
@@ -114,6 +115,11 @@ public sealed class BackupTests
 
         var incomplete = bare with { Replicas = [bare.Replicas[1]] };
         Assert.Matches("^0 the keys continue above", await RunAsync(incomplete, "bump-revision"));
+
+        var closed = new Uri($"http://127.0.0.1:{FreePorts.Take(1)[0]}");
+        var blocked = bare with { Replicas = [.. bare.Replicas.Select(one => one with { Rest = closed })] };
+        Assert.Matches("^0 the keys continue above", await RunAsync(blocked, "bump-revision"));
+        Assert.Matches("(?s)^0 .*saved ", await RunAsync(blocked, "backup", file));
     }
 
     [Theory]

@@ -223,7 +223,7 @@ public sealed class EtcdRestoreTests : CommandLineSpec
     {
         var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(protocol));
         Cluster.Store = replica.Client;
-        Cluster.RunWithoutFloors(protocol);
+        Cluster.Algorithm = protocol;
         return replica;
     }
 

@@ -16,7 +16,7 @@ namespace Paxi.Node.Cli.Backups;
 
 /// <summary>
 /// A cluster's floors: the lower bounds of new revisions and fencing tokens (see ClockFloor.cs). A backup saves them,
-/// and a restore raises them.
+/// and a restore raises them. Both use Akka.Remote, which they need for the keys anyway.
 /// </summary>
 /// <param name="reports">Empty if the protocol reports none.</param>
 internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId, FloorsStatus> reports)
@@ -126,8 +126,8 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
     private static async Task<ClusterFloors> AskAsync(
         IClusterAccess cluster, AdminClient admin, CancellationToken cancellation)
     {
-        var answers = await Task.WhenAll(cluster.Settings.Replicas
-            .Select(replica => admin.AskAsync(replica, AdminCalls.Floors, cancellation)));
+        var answers = await Task.WhenAll(cluster.Settings.Replicas.Select(
+            replica => admin.AskOverRemoteAsync(replica, static remote => remote.ReadFloorsAsync(), cancellation)));
         return new(cluster, answers.Where(static answer => answer.Value is not null)
             .ToDictionary(static answer => answer.Id, static answer => answer.Value!))
         {
@@ -145,7 +145,8 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
             var first = (int)(clock.Elapsed / s_turn) % drivers.Length;
             var answer = await AdminClient.AskUntilAllowedAsync(
                 [.. drivers[first..], .. drivers[..first]],
-                id => cluster.Admin.AskAsync(cluster.Settings.Find(id), AdminCalls.RaiseFloors(wanted), cancellation));
+                id => cluster.Admin.AskOverRemoteAsync(
+                    cluster.Settings.Find(id), remote => remote.RaiseFloorsAsync(wanted), cancellation));
             if (answer.Kind == AnswerKind.Forbidden)
             {
                 throw new DeniedException(answer.Problem!);

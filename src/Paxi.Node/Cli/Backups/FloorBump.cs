@@ -60,8 +60,7 @@ internal sealed class FloorBump(
 
     private string? FindObstacle(ClusterFloors floors, long known)
     {
-        if (protocol.HasFloors
-            && floors.Obstacle is { Kind: FloorsObstacleKind.Silence or FloorsObstacleKind.NoHttpAddress } silence)
+        if (protocol.HasFloors && floors.Obstacle is { Kind: FloorsObstacleKind.Silence } silence)
         {
             return silence.Error;
         }

@@ -11,11 +11,8 @@ internal enum FloorsObstacleKind
     /// <summary>The caller may not read the floors.</summary>
     Denied,
 
-    /// <summary>The command has no port at which it could ask, so repeating it would not help.</summary>
-    NoPort,
-
-    /// <summary>The configuration lacks the REST ports of the servers.</summary>
-    NoHttpAddress,
+    /// <summary>The command reaches only one replica, through a forwarded port.</summary>
+    Forwarded,
 
     /// <summary>No voter has answered, so it is unknown whether the cluster stores floors.</summary>
     Silence,
@@ -31,7 +28,7 @@ internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
     {
         if (answers is [])
         {
-            return new(FloorsObstacleKind.NoPort, "a forwarded port is not enough; use the replicas' own addresses");
+            return new(FloorsObstacleKind.Forwarded, "a forwarded port is not enough; use the replicas' own addresses");
         }
 
         if (Array.Find(answers, static answer => answer.Kind == AnswerKind.Denied) is { } denied)
@@ -47,17 +44,8 @@ internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
         var problems = string.Join("; ", answers
             .GroupBy(static answer => answer.Problem ?? "it has no vote or no floors", static answer => answer.Id)
             .Select(static alike => $"{string.Join(", ", alike)}: {alike.Key}"));
-        if (answers.Any(static answer => answer.Problem == ReplicaApi.NoHttpAddress))
-        {
-            return new(FloorsObstacleKind.NoHttpAddress, $"{problems}; add the servers' http-address, or use --at");
-        }
-
-        return IsMajority(static answer => answer.Kind == AnswerKind.Unsupported)
-            ? new(FloorsObstacleKind.NoPort, problems)
-            : new(FloorsObstacleKind.Silence, $"no voter reports them ({problems}); check `paxi status` and that "
-                + "this machine reaches the servers' http-address, and run the command again");
-
-        bool IsMajority(Func<ReplicaAnswer<FloorsStatus>, bool> counts) => answers.Count(counts) > answers.Length / 2;
+        return new(FloorsObstacleKind.Silence,
+            $"no voter reports them ({problems}); check `paxi status`, and run the command again");
 
         static bool IsOfVoter(ReplicaAnswer<FloorsStatus> answer) =>
             answer.Value is { } report && report.Voters.Contains(answer.Id.ToString());
