@@ -53,9 +53,8 @@ public sealed class InvariantViolationTests : IDisposable
 
     [Theory]
     [InlineData(null, true)]
-    [InlineData("Invariant violated: ", true)]
-    [InlineData("Another error: ", false)]
-    public void A_protocol_marks_a_violation_by_its_type_or_by_the_released_prefix(string? prefix, bool stops)
+    [InlineData("Invariant violated: ", false)]
+    public void A_protocol_marks_a_violation_by_its_type_alone(string? prefix, bool stops)
     {
         var error = prefix is null ? new InvariantViolationException(Rule) : new InvalidOperationException(prefix);
         Throw("acceptor", error);

@@ -131,7 +131,7 @@ public sealed class SecondClusterTests : IDisposable
         BootstrapWithoutFirst("paxos");
         Mount(s_first, [EpochJournal.Decided(new Epoch(1, _cluster.Replicas))]);
         Start(10, s_first);
-        Assert.Contains("a cluster of release 0.1.0", Reason(s_second), StringComparison.Ordinal);
+        Assert.Contains("a cluster without an ID", Reason(s_second), StringComparison.Ordinal);
     }
 
     /// <summary>1.3 had joined, so what answers in its place is no earlier self of this cluster, however old.</summary>

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using Akka.Actor;
 using Paxi.Actors.Backups;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Levels;
 using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;

@@ -135,7 +135,7 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
     {
         BackupWait[] waits = [.. _participants.Select(static participant => new BackupWait(participant.Id, []))];
         yield return Round(_ => Request(BackupStep.Mark) with { Waits = waits });
-        _participants.ForEach(static participant => participant.AtMark = participant.Last.Proposers ?? []);
+        _participants.ForEach(static participant => participant.AtMark = participant.Last.Proposers);
         if (!IsQuorum())
         {
             var reasons = _absent.Select(static call => $"{call.Replica}: {call.Failure?.Reason ?? "it lags behind"}");
@@ -183,12 +183,6 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
     /// <summary>If no key changes between these two rounds, all participants had their cuts' states at once.</summary>
     private IEnumerable<BackupRound> Cut(int margin)
     {
-        if (_participants.Find(static participant => participant.Last.Proposers is null) is { } old)
-        {
-            Failure ??= new BackupFailure($"{old.Id} runs release 0.7.0; upgrade it", IsFinal: true);
-            yield break;
-        }
-
         yield return Round(_ => Request(BackupStep.Cut) with { MarginMilliseconds = margin });
         yield return Round(_ => Request(BackupStep.Confirm));
 
@@ -307,7 +301,7 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
         public ProposerCount[] AtMark { get; set; } = [];
 
         public IEnumerable<ReplicaId> ProposersSinceMark =>
-            (Last.Proposers ?? []).Except(AtMark).Select(static count => count.Replica);
+            Last.Proposers.Except(AtMark).Select(static count => count.Replica);
 
         public long Received { get; set; }
 

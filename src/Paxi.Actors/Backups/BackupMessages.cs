@@ -92,8 +92,8 @@ internal sealed record BackupAnswer(long Epoch)
     /// <summary>Whether, by the request's waits, every key has a phase-1 quorum that does not wait for it.</summary>
     public bool IsQuorum { get; init; }
 
-    /// <summary>Null if the replica cannot make a cut, as in release 0.7.0.</summary>
-    public ProposerCount[]? Proposers { get; init; }
+    /// <summary>How many rounds of phase 2 the replica has received from each proposer.</summary>
+    public ProposerCount[] Proposers { get; init; } = [];
 
     /// <summary>Whether any key has changed at the replica since its cut.</summary>
     public bool HasChanged { get; init; }

@@ -34,8 +34,8 @@ internal sealed class TransactionalBackup(IReadOnlyList<ReplicaId> replicas, Ran
     /// <summary>Whether to fail instead of continuing without a cut.</summary>
     public bool RequiresInstant { get; init; }
 
-    /// <summary>Why the backup has continued without a cut; null if it has not.</summary>
-    public string? WhyNoInstant { get; private set; }
+    /// <summary>Why the backup continues without a cut; null while it still tries to make one.</summary>
+    public string? WhyNoInstant { get; set; }
 
     /// <summary>After the last round, why there is no backup; null if there is one.</summary>
     public BackupFailure? Failure { get; private set; }

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs.Bootstrap;
 using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Epochs.InSync;
 using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Levels;
 using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Epochs.Synod;
@@ -53,11 +53,9 @@ internal sealed class EpochComponents
         var report = new LostJournalReport(state, options, store, changesMembers, Journals);
         Conflicts = new(host, state, options, configured, Journal, Journals, foreignPeers, Heartbeats, roles);
         Bootstrap = new(host, state, options, Journal, Peers, Journals, Heartbeats, roles);
-        Support = new(host, state, options);
         Losses = new(host, state, context.Settings, quorumsOf, Peers);
         Timeout = new(host, state, options, rules);
-        var readiness = new ChangeReadiness(
-            host, state, options, Journals, rules, probe, Support, context.ExpectedVoters);
+        var readiness = new ChangeReadiness(host, state, Journals, rules, probe, context.ExpectedVoters);
         Changer = new(host, state, options, InSync, rules, readiness, Losses, Proposer, Removal, Timeout);
         Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer, Heartbeats);
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
@@ -100,8 +98,6 @@ internal sealed class EpochComponents
     public ClusterIdConflicts Conflicts { get; }
 
     public ClusterBootstrap Bootstrap { get; }
-
-    public VoterSupport Support { get; }
 
     public LossPlanner Losses { get; }
 

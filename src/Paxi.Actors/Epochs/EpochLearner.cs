@@ -120,7 +120,7 @@ internal sealed class EpochLearner(
         else if (epoch.Identity is null)
         {
             roles.Deny($"{self} has no journal but is a voter in {epoch}, "
-                + $"and {from} runs a release that cannot determine whether it has voted before; "
+                + $"and that epoch of {from} has no journal IDs to show whether it has voted before; "
                 + $"remove {self} from the members, then start it with --join");
         }
         else if (epoch.Identity.JournalOf(self) != 0)

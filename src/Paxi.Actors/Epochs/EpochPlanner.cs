@@ -1,7 +1,7 @@
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs.Bootstrap;
 using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Levels;
 using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Epochs.Synod;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Epochs.InSync;
 using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Levels;
 using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.Synod;
@@ -174,9 +174,8 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
             case EpochIdentity identity:
                 OnIdentity(identity);
                 break;
-            case PlacementSupported supported:
-                _parts.Support.OnSupported(supported);
-                _parts.Planner.Advance();
+            case PlacementSupported { WantsReply: true } question:
+                _context.Links.Send(question.From, new PlacementSupported(_context.Self, WantsReply: false));
                 break;
             case LevelSupported supported:
                 _parts.Journals.Note(supported);

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Says how many more bytes of writes the sender's disk can take. A replica sends it only while that is little, and
-/// a leader also while another voter has little. Releases up to 0.6.0 skip the message.
+/// a leader also while another voter has little.
 /// </summary>
 internal sealed record DiskNote(ReplicaId From, long RoomBytes) : IWireMessage, IAdmissionMessage
 {

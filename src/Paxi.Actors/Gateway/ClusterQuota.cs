@@ -90,7 +90,7 @@ internal sealed class ClusterQuota
     /// <summary>A replica that takes no part in the protocol learns of no deletes, so its data limits nobody.</summary>
     private ReplicaFill Counted => _isInvolved ? Own : Own with { UsedBytes = 0 };
 
-    /// <summary>Without a cluster ID, a voter may run release 0.1.0, or a peer may belong to another cluster.</summary>
+    /// <summary>Without a cluster ID, a peer may belong to another cluster.</summary>
     private bool HasClusterId => _context.Epoch.Identity is not null;
 
     /// <summary>Adds a replica that admits writes and therefore needs the notes.</summary>

@@ -210,7 +210,7 @@ internal sealed class CommandAdmission(
             {
                 // A voter below the cluster's initial version stops when it receives the command.
                 silent ??= needed <= context.Bootstrapped.Version ? null : Lacks(
-                    needed, peer, "has not told its version: it is down, out of reach, or runs an earlier Paxi");
+                    needed, peer, "has not told its version: it is down or out of reach");
             }
             else if (version < needed)
             {

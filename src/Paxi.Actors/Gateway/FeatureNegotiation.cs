@@ -12,17 +12,17 @@ namespace Paxi.Actors.Gateway;
 // needed, and never for a level that the cluster was bootstrapped with (BootstrapFeatures.cs).
 //
 //   Gateway that is asked          Voter
-//     | ConsentNote, asks -------> |     a version without the message passes it over, and so never agrees
+//     | ConsentNote, asks -------> |
 //     | <------------- ConsentNote |
 //     | all agree: ConsentNote --> |
 //
 // An agreement of all voters is permanent. So a replica that learns of it writes it to its journal and reports it on
-// request, and no voter is needed for it after that. It counts only in an epoch with a cluster ID, which no replica of
-// release 0.1.0 can follow or join.
+// request, and no voter is needed for it after that. It counts only in an epoch with a cluster ID, because
+// nothing else shows that a note comes from this cluster.
 //
-// A cluster that has had its identity since epoch 1 was bootstrapped by release 0.2.0 or later. No replica of 0.1.0 has
-// ever taken part in it or can, so a silent voter will execute these commands like any other. There, asking only lets
-// a voter object: the consent counts as given by all when a majority agrees and no other voter objects in time.
+// In a cluster that has had its ID since epoch 1, every replica that has ever taken part can execute revisions, so a
+// silent voter will execute these commands like any other. There, asking only lets a voter object: the consent counts
+// as given by all when a majority agrees and no other voter objects in time.
 //
 // The levels above revisions need every voter. A replica of a lower level that joins or returns afterwards
 // takes no part, because the links add the agreed level to the fingerprint of their envelopes. Until all have agreed,
@@ -76,7 +76,7 @@ internal record ConsentNote(ReplicaId From, Consent Consent, bool Asks) : IWireM
     }
 }
 
-/// <summary>The note for a level above revisions. It has its own tag, so that release 0.2.0 passes it over.</summary>
+/// <summary>The note for a level above revisions. It has its own tag.</summary>
 internal sealed record LevelNote(ReplicaId From, Consent Consent, bool Asks, FeatureLevel Higher)
     : ConsentNote(From, Consent, Asks);
 
@@ -119,9 +119,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         }
     }
 
-    /// <summary>
-    /// Reads the agreed level from the journal. Release 0.2.0 writes 1, and checks only whether the row exists.
-    /// </summary>
+    /// <summary>Reads the agreed level from the journal.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public static FeatureLevel InJournal(ReplicaContext context) => context.Store.ReadDurable(KernelTable, Key).Take(1)
         .Where(static row => row.Key.AsSpan().SequenceEqual(Key))
@@ -154,7 +152,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         }
 
         return silent.Length > 0
-            ? $"{NeedsAll}, and {silence}: down, out of reach, or of an earlier Paxi"
+            ? $"{NeedsAll}, and {silence}: down, out of reach, or not upgraded"
             : $"{NeedsAll}, and they have not yet agreed on a cluster ID, which follows their upgrade; retry";
     }
 
@@ -184,7 +182,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     {
         if (note.Level > FeatureLevel.Supported)
         {
-            // Silence withholds the consent, as it does for a release that does not know the note.
+            // Silence withholds the consent.
             return;
         }
 

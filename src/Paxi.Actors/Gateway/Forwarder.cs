@@ -52,7 +52,7 @@ internal sealed class Forwarder(ReplicaContext context, ServedCommands served, R
 
         Send(passed.To, passed.Batch, new ForwardBatch(passed.Asked, (byte)(passed.Hops + 1), passed.Batch)
         {
-            // Without a placement, the receiver may run a release that cannot read the mode.
+            // Without a placement there are no owner leases, so a forwarded read gets the strongest mode.
             Mode = context.Epoch.HasPlacement ? passed.Mode : ReadMode.Log,
         });
         return true;

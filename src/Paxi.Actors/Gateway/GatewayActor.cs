@@ -450,7 +450,7 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
 
     /// <summary>
     /// The replica is about to stop. The gateway finishes the requests that it has accepted, and refuses new ones in a
-    /// way that makes clients of every release try another replica.
+    /// way that makes clients try another replica.
     /// </summary>
     internal sealed record RedirectClients : INoSerializationVerificationNeeded
     {

@@ -41,7 +41,7 @@ internal sealed class KeyChangePages(ReplicaId self, long start, QuorumContact c
                 StoreFault.Compacted, $"replica {self} does not have the changes from there on; scan the keys again"));
         }
 
-        // The answer has no slot, and released clients ignore that field; see WatchHold.CutOffRanges.
+        // The answer has no slot, so that field carries WatchHold.CutOffRanges.
         var cutOff = held.Read.Ranges.Skip(1).Count(contact.IsCutOff);
         return new ClientReplies(held.Batch.Session, self, cutOff, Ballot.Zero, 0, 1, results.ToBlocks()[0].Results);
     }

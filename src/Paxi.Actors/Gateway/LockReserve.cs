@@ -33,7 +33,7 @@ internal static class LockReserve
 
 /// <summary>
 /// Accompanies a <see cref="QuotaNote"/> while the sender stores many locks, because the receiver may not store them
-/// itself. Releases up to 0.3.0 skip the message.
+/// itself.
 /// </summary>
 internal sealed record LockUsageNote(ReplicaId From, long Bytes) : IWireMessage, IAdmissionMessage
 {

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// Tells other gateways how full the sender is, and the newest change of the quota that it knows. A replica sends none
-/// until it or a peer is half full or an operator has set a quota. Release 0.2.0 skips the message.
+/// until it or a peer is half full or an operator has set a quota.
 /// </summary>
 internal sealed record QuotaNote(ReplicaFill Fill, ChangeQuota Change) : IWireMessage, IAdmissionMessage
 {

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Gateway;
 // The messages with which gateways read one page of a scan from a quorum, where the protocol has no total order.
 //
 //   Client         Gateway that is asked       Voter
-//     | ScanKeys -----> | RangeQuestion ------> |     a KeysQuery passes its roles; an earlier release stays silent
+//     | ScanKeys -----> | RangeQuestion ------> |     a KeysQuery passes its roles
 //     |                 | <-------- RangeAnswer |
 //     | <------ KeyPage |                             once a phase-1 quorum of every log has answered
 //

@@ -2,7 +2,6 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Sessions;
@@ -150,7 +149,8 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         page.AskedAt = _clock.MonotonicClock;
         page.Query ??= Query(page.Scan, page.IsLocal);
 
-        foreach (var voter in page.IsLocal || FirstRelease.MayVoteIn(context.Epoch) ? [] : Silent(page))
+        // Without a cluster ID, an answer could come from another cluster.
+        foreach (var voter in page.IsLocal || context.Epoch.Identity is null ? [] : Silent(page))
         {
             context.Links.Send(voter, new RangeQuestion(context.Self, page.Id, page.Scan));
         }
@@ -227,7 +227,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
             ? $"the scan timed out at replica {context.Self}: "
                 + $"{page.Refusal ?? $"it is {FailureMarkers.Overloaded}"}; retry later"
             : $"{FailureMarkers.ScanWithoutQuorum}, and there is no answer from "
-                + $"{string.Join(", ", Silent(page))} (down, out of reach, or of a release before 0.3.0)";
+                + $"{string.Join(", ", Silent(page))} (down or out of reach)";
 
     private void Refuse(Caller caller, string reason) =>
         Reply(caller, CommandStatus.Refused, Encoding.UTF8.GetBytes(reason));

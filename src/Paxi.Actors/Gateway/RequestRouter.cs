@@ -262,7 +262,7 @@ internal sealed class RequestRouter
             reply is ClientReplies replies && _keepsClients ? replies with { Leader = _context.Self } : reply);
     }
 
-    /// <summary>Refuses a request in a way that makes clients of every release try another replica.</summary>
+    /// <summary>Refuses a request in a way that makes clients try another replica.</summary>
     public void Redirect(ClientRequests requests, IActorRef client) => _replies.Send(
         Origin.Of(client),
         new ClientRefusal(requests.Session, requests.Request, RefusalReason.NoLeader, _keepsClients ? null : Leader));

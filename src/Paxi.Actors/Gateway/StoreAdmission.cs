@@ -228,7 +228,7 @@ internal sealed class StoreAdmission(
             return new(Route.Pass, Admitted(body));
         }
 
-        // Reading the retention must not prevent a downgrade to an earlier release.
+        // Reading the retention must not raise the feature level, which needs every voter.
         if (batch.Mode == ReadMode.Any && code == StoreCode.GetRetention)
         {
             return new(Route.ReadHere, Admitted(body));
@@ -240,7 +240,7 @@ internal sealed class StoreAdmission(
                 StoreFault.NotBegun, "read the retention in the mode `any`, or run `paxi upgrade finish` first"));
         }
 
-        // A large read must not prevent it either. It cannot report the key as absent, because this replica may only
+        // A large read must not raise it either. It cannot report the key as absent, because this replica may only
         // have missed the agreement on the level. Without the request wrapper, another gateway has already admitted it.
         if (StoreBodies.IsLarge(command) && StoreRequest.IsOne(body.Span) && StoreBodies.IsReadOnly(command))
         {
@@ -255,7 +255,7 @@ internal sealed class StoreAdmission(
             return new(Route.Wait, body);
         }
 
-        // A status does not need revisions, but in the log, releases would disagree on whether it is a read. This
+        // A status does not need revisions, but it may enter the log only when their level is agreed. This
         // replica's state may be stale, which only this read mode allows.
         return batch.Mode == ReadMode.Any && code == StoreCode.Status
             ? new(Route.ReadHere, Admitted(body))

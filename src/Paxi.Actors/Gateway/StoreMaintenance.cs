@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
@@ -45,9 +44,12 @@ internal sealed class StoreMaintenance(
     private GatewaySession Session =>
         field ??= new GatewaySession(self, time, context.Random("gateway session"), pass);
 
-    /// <summary>Null without a total order, and while a voter may be of release 0.1.0.</summary>
+    /// <summary>The voters can agree on a feature level only in an epoch with a cluster ID.</summary>
+    private bool HasClusterId => context.Epoch.Identity is not null;
+
+    /// <summary>Null without a total order, and while the cluster has no ID.</summary>
     private VersionTrimmer? Trimmer =>
-        field ??= _hasTotalOrder && context.StoreMonitor is { } monitor && !FirstRelease.MayVoteIn(context.Epoch)
+        field ??= _hasTotalOrder && context.StoreMonitor is { } monitor && HasClusterId
         ? new VersionTrimmer(
             monitor, Consent, gateway.Timers,
             () => new GatewaySession(self, time, context.Random("trim session"), pass))
@@ -184,7 +186,7 @@ internal sealed class StoreMaintenance(
 
     private void AskForWriteLimits()
     {
-        if (time.MonotonicClock >= _nextAsk && features.Agrees && !FirstRelease.MayVoteIn(context.Epoch))
+        if (time.MonotonicClock >= _nextAsk && features.Agrees && HasClusterId)
         {
             _nextAsk = time.MonotonicClock + BeginInterval;
             Consent.Ask(FeatureLevel.WriteLimits);
@@ -260,7 +262,7 @@ internal sealed class StoreMaintenance(
             return;
         }
 
-        if (features.IsStore && !FirstRelease.MayVoteIn(context.Epoch))
+        if (features.IsStore && HasClusterId)
         {
             Consent.Ask(FeatureLevel.Revisions);
         }

@@ -17,9 +17,6 @@ namespace Paxi.Actors.Replicas;
 // Safety depends on one rule: a leader sends Resigned only after it has left its ballot for good. If the successor
 // does not take over, the former leader campaigns with a new ballot. A delayed or duplicated Resigned therefore still
 // states a fact, and releases only leases that nobody uses. The other notes only select the successor.
-//
-// Releases 0.1.0 and 0.2.0 skip these notes. Such a replica is never selected, and promises the successor's ballot
-// when its lease has expired.
 
 /// <summary>The kinds of <see cref="HandoverNote"/>.</summary>
 public enum HandoverStep : byte

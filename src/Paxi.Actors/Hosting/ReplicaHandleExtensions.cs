@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Levels;
 
 namespace Paxi.Actors.Replicas;
 

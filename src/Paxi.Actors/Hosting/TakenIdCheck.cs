@@ -78,7 +78,7 @@ internal sealed class TakenIdCheck(
         }
     }
 
-    /// <summary>The claim is sent last, because a holder of 0.8.0 with users may close the connection for it.</summary>
+    /// <summary>Tells the holder that this node has claimed its ID, and returns the error.</summary>
     private async Task<ConfigurationException> RefuseAsync(Address? holder, string when, CancellationToken cancellation)
     {
         if (holder is not null)

@@ -5,8 +5,7 @@ namespace Paxi.Actors.Journal;
 
 /// <summary>
 /// A marker file beside a journal that was served with access control. It stops a start with the wrong configuration
-/// even if no other replica can be reached. It is empty until all voters have had users. Releases before 0.5.0 ignore
-/// it.
+/// even if no other replica can be reached. It is empty until all voters have had users.
 /// </summary>
 internal static class AccessMark
 {

@@ -41,7 +41,7 @@ internal static class EpochJournal
         return [Decided(epoch), Put(RemovedKey, (ulong)loss)];
     }
 
-    /// <summary>How the replica has last lost its vote. Releases up to 0.7.0 recorded no removal.</summary>
+    /// <summary>How the replica has last lost its vote. A journal may lack this record.</summary>
     /// <exception cref="JournalException">The record cannot be read.</exception>
     public static VoteLoss FindVoteLoss(IJournalStore store) => (VoteLoss)FindNumber(store, RemovedKey, "removal");
 
@@ -62,13 +62,11 @@ internal static class EpochJournal
 
     public static JournalWrite Created(long unixSeconds) => Put(CreatedKey, (ulong)unixSeconds);
 
-    /// <summary>The journal ID; 0 if the journal is new, or was last used by release 0.1.0.</summary>
+    /// <summary>The journal ID; 0 if the journal has none yet.</summary>
     /// <exception cref="JournalException">The record cannot be read.</exception>
     public static ulong FindId(IJournalStore store) => FindNumber(store, IdKey, "id");
 
-    /// <summary>
-    /// The creation time in Unix seconds; 0 if it is unknown. Releases before 0.3.0 did not store it.
-    /// </summary>
+    /// <summary>The creation time in Unix seconds; 0 if the journal has no record of it.</summary>
     /// <exception cref="JournalException">The record cannot be read.</exception>
     public static long FindCreated(IJournalStore store) => (long)FindNumber(store, CreatedKey, "creation time");
 

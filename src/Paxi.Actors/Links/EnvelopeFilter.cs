@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Replicas;

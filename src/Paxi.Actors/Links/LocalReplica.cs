@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;

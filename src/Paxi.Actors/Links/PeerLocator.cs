@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
 using Paxi.Remoting.Transport.Admission;

@@ -1,4 +1,3 @@
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
 using Paxi.Shared;
 
@@ -84,11 +83,6 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     /// <summary>The replica that is asked.</summary>
     public ReplicaId Peer => context.Members[_peer];
 
-    /// <summary>
-    /// Release 0.1.0 cannot read a request for several chunks. A cluster has an ID only when no voter runs 0.1.0.
-    /// </summary>
-    private int Chunks => FirstRelease.MayVoteIn(context.Epoch) ? 1 : EntryChunks;
-
     private int MaxFailures => Download is null ? context.Members.Length : AttemptsPerPeer * context.Members.Length;
 
     /// <summary>Raises the target slot. Returns true if that starts a session, so a request is due.</summary>
@@ -154,7 +148,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         }
         else if (!_wantsSnapshot)
         {
-            context.Links.Send(Peer, new CatchUp(context.Self, executed + 1) { Chunks = Chunks });
+            context.Links.Send(Peer, new CatchUp(context.Self, executed + 1) { Chunks = EntryChunks });
         }
         else if (!IsReplacingState)
         {

@@ -52,7 +52,7 @@ internal static class LogWire
     private static SyncAnswer ReadSyncAnswer(ref WireReader reader, ReplicaId from) =>
         new(from, reader.VarInt(), reader.VarInt(), reader.Ballot());
 
-    // Release 0.1.0 does not know Chunks and HasMore. They come last, and are omitted if they have their defaults.
+    // Chunks and HasMore come last, and are omitted if they have their defaults, as da70e9b6 omits them.
 
     private static void WriteCatchUp(CatchUp message, WireWriter writer)
     {

@@ -191,6 +191,6 @@ internal sealed record SnapshotHeader(long Slot, Ballot Ballot, long Length, int
 {
     public const int HashBytes = 32;
 
-    /// <summary>The hash of the covered entries; null in snapshots of releases 0.1.0 and 0.2.0.</summary>
+    /// <summary>The hash of the covered entries; null if the stored snapshot has none.</summary>
     public LogHash? LogHash { get; init; }
 }

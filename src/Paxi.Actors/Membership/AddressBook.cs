@@ -113,7 +113,7 @@ internal sealed class AddressBook
         _running = [.. view.Members.Where(static member => member.Reachable).Select(static member => member.Id)];
         foreach (var member in view.Members)
         {
-            // Older releases do not report their REST address.
+            // A member that reports no REST address keeps the known one.
             var rest = member.Rest is { } text ? Contact.Find(text, Contact.HttpScheme)?.Rest
                 : _replicas.GetValueOrDefault(member.Id)?.Rest;
             var etcd = member.Etcd is null ? null : Contact.Find(member.Etcd, Contact.HttpScheme)?.Rest;

@@ -5,8 +5,7 @@ namespace Paxi.Actors.OwnMachines;
 
 // Messages between replicas that run a custom state machine; none are sent with the key-value store. At startup and
 // then at least once a second, each replica sends every voter its version, the version in use, and its latest hashes.
-// Nothing is retransmitted, because the next heartbeat repeats everything. Releases without this message ignore it, and
-// so never count as having a version above 1.
+// Nothing is retransmitted, because the next heartbeat repeats everything.
 //
 //   Replica that starts           Voter
 //     | MachineBeat, asks ---------> |     notes the version, compares the hashes with its own of the same points
@@ -45,8 +44,7 @@ internal readonly record struct StateHash(HashPoint Point, ulong Hash);
 
 /// <param name="Start">
 /// Identifies this start of the sender, and invalidates the hashes sent under another value. Its upper half is
-/// <see cref="ReportsMark"/> if the sender answers a <see cref="RefusalQuery"/>, because release 0.2.0 cannot read a
-/// heartbeat with an additional field.
+/// <see cref="ReportsMark"/> if the sender answers a <see cref="RefusalQuery"/>, which is where da70e9b6 reads it.
 /// </param>
 /// <param name="Version">The version of the sender's state machine.</param>
 /// <param name="InUse">As <see cref="MachineMonitor.InUse"/>.</param>

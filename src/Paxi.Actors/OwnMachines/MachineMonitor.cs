@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.OwnMachines;
@@ -88,15 +87,8 @@ internal sealed class MachineMonitor(
 
     public bool IsPresent(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) && Now - heard.At <= Silence;
 
-    /// <summary>
-    /// Whether the peer never reports its refusals. Either its heartbeats say so, or it sends none in a cluster without
-    /// a cluster ID, where it may run release 0.1.0.
-    /// </summary>
-    public bool NeverReports(ReplicaId peer, Epoch epoch)
-    {
-        var (_, reports, at) = _peers.GetValueOrDefault(peer, (0, true, _since));
-        return !reports || (epoch.Identity is null && Now - at > Silence);
-    }
+    /// <summary>Whether the peer's heartbeats say that it reports no refusals, as with a versioned machine.</summary>
+    public bool NeverReports(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) && !heard.Reports;
 
     /// <summary>
     /// Withdraws the hashes of a log whose state is discarded, so that peers forget the mismatches that they found.

@@ -1,8 +1,8 @@
 using Akka.Actor;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs.Levels;
 using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;

@@ -1,4 +1,3 @@
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Epochs.Messages;

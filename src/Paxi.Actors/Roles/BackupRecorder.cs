@@ -125,23 +125,17 @@ internal sealed class BackupRecorder(
         }
     }
 
-    /// <summary>Serves a query for a learner that offers whole transactions, but no backup of one instant.</summary>
-    public void Serve(
-        KeysQuery query, IEnumerable<(ObjectKey Object, long Slot)> lastVotes, IReadOnlySet<ObjectKey> held,
-        TimeSpan now) => Serve(query, lastVotes, held, proposers: null, now);
-
     /// <summary>Answers or refuses a query with <see cref="KeysQuery.IsBackupStep"/>.</summary>
     /// <param name="query">The caller passes it on afterwards.</param>
     /// <param name="lastVotes">The acceptor's highest slot in each object, if the query wants votes.</param>
     /// <param name="held">The objects that wait for the outcome of a transaction.</param>
     /// <param name="proposers">
-    /// How many rounds of phase 2 the acceptor has received from each replica, also in earlier epochs. It must be null
-    /// unless the learner calls <see cref="BeforeChange"/>.
+    /// How many rounds of phase 2 the acceptor has received from each replica, also in earlier epochs.
     /// </param>
     /// <param name="now">The time on the monotonic clock.</param>
     public void Serve(
         KeysQuery query, IEnumerable<(ObjectKey Object, long Slot)> lastVotes, IReadOnlySet<ObjectKey> held,
-        IEnumerable<KeyValuePair<ReplicaId, long>>? proposers, TimeSpan now)
+        IEnumerable<KeyValuePair<ReplicaId, long>> proposers, TimeSpan now)
     {
         var request = query.BackupRequest!;
         if (request.Step == BackupStep.End)
@@ -185,7 +179,7 @@ internal sealed class BackupRecorder(
             Sources = [.. recording.Sources],
             Awaited = StillAwaited(recording.Awaited, held),
             IsQuorum = IsQuorum(request.Waits),
-            Proposers = proposers?.Select(static count => new ProposerCount(count.Key, count.Value)).ToArray(),
+            Proposers = [.. proposers.Select(static count => new ProposerCount(count.Key, count.Value))],
             HasChanged = recording.Changed.Count > 0,
         });
     }

@@ -5,10 +5,10 @@ namespace Paxi.Actors.Roles;
 /// <summary>
 /// The commands that a cluster may use from its first epoch, without asking its voters. A new journal's ID records what
 /// its replica supports, and a new cluster's ID records what all bootstrapping voters support. The features are thus
-/// decided atomically with the first epoch, and reach every later member, in a form that earlier releases pass on.
+/// decided atomically with the first epoch, and reach every later member.
 /// <code>
 /// id := 1 (1 bit), level (3 bits), version (8 bits), random (52 bits)
-///     | 0 (1 bit), random (63 bits)     no features, as in every ID of releases 0.2.0 and 0.3.0
+///     | 0 (1 bit), random (63 bits)     no features
 /// </code>
 /// </summary>
 /// <param name="Level">The feature level of the key-value store.</param>

@@ -46,8 +46,8 @@ public enum TransferOutcome
     InProgress,
 
     /// <summary>
-    /// The target is unreachable, lagging or stopping, does not reach a quorum, or runs a release that does not support
-    /// transfers. Without a target, that applies to every other voter. Nothing has changed.
+    /// The target is unreachable, lagging or stopping, or does not reach a quorum. Without a target, that applies to
+    /// every other voter. Nothing has changed.
     /// </summary>
     TargetUnavailable,
 }

@@ -62,7 +62,7 @@ internal sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
         return StoreBodies.Keyed(StoreBodies.Unwrapped(command), revisionFloor, _creationFloors, limit);
     }
 
-    /// <summary>A replica of release 0.5.0 forwards commands without the floor of existing keys.</summary>
+    /// <summary>A forwarded command may have other floors than this replica.</summary>
     private bool IsStamped(ReadOnlySpan<byte> command) =>
         StoreBodies.CreationFloorsOf(command) == _creationFloors && StoreBodies.RevisionFloorOf(command) >= _clockFloor;
 }

@@ -1,13 +1,12 @@
-using Paxi.Actors.Roles;
 using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Compatibility;
+namespace Paxi.Actors.Roles;
 
 /// <summary>
 /// Keeps the log from a replica that could not execute it. Each envelope has a fingerprint, which is a hash of the
 /// sender's settings. Once the voters have agreed on a feature level above <see cref="FeatureLevel.Revisions"/>, the
 /// difference is added to it. A replica accepts the levels that it supports. Any other level looks like different
-/// settings, even to release 0.2.0, so the replica ignores the envelope and neither executes nor votes.
+/// settings, so the replica ignores the envelope and neither executes nor votes.
 /// </summary>
 internal static class LevelFingerprint
 {

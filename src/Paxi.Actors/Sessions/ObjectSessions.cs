@@ -27,7 +27,7 @@ internal sealed class ObjectSessions(int maxSessions)
     /// <summary>The most commands that the sessions of an object remember together, for the same reason.</summary>
     public const int MaxEntries = 32_768;
 
-    /// <summary>No client can open a session with this ID. Releases up to 0.6.0 refuse a state that has it.</summary>
+    /// <summary>No client can open a session with this ID.</summary>
     public const ulong TrimMark = ulong.MaxValue;
 
     private readonly List<Session> _sessions = [];

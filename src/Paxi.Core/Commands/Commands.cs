@@ -120,7 +120,7 @@ public sealed record Reply : INoSerializationVerificationNeeded, IDeadLetterSupp
     {
         get => Outcome == Outcome.Done ? FailureKind.None
             : Store is StoreRefusal refusal ? FailureMarkers.KindOf(refusal.Fault)
-            : field == FailureKind.None ? OldFailureTexts.KindOf(Error ?? "")
+            : field == FailureKind.None ? FailureKind.Other
             : field;
         init;
     }

@@ -7,7 +7,7 @@ namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Reads the <see cref="FailureKind"/> from the words that mark it in a replica's result. These markers and those of
-/// <see cref="StoreRefusals"/> are part of the wire format: released clients match them, and sessions store results
+/// <see cref="StoreRefusals"/> are part of the wire format: clients match them, and sessions store results
 /// that must be equal on replicas of different releases. No other code decides by the text of a reply.
 /// </summary>
 internal static class FailureMarkers
@@ -24,7 +24,7 @@ internal static class FailureMarkers
     /// <summary>Occurs in the refusal of a scan for which the replica has no capacity.</summary>
     public const string Overloaded = "overloaded";
 
-    /// <summary>Occurs in the list of what a protocol without a total order offers, if it expires locks.</summary>
+    /// <summary>Occurs in the list of what a protocol without a total order offers. da70e9b6 looks for it.</summary>
     public const string ExpiringLocks = "locks that expire";
 
     /// <summary>The kind of an invalid or refused result that is not a <see cref="StoreRefusal"/>.</summary>

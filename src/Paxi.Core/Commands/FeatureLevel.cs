@@ -1,8 +1,7 @@
 namespace Paxi.Core.Commands;
 
-// Level 1 needs only a majority, unless release 0.1.0 bootstrapped the cluster or a replica of 0.2.0 receives the
-// command. Only a write enables the larger limits of a level; until then, a Get or a read-only transaction that needs
-// them fails with TooLarge.
+// Level 1 needs only a majority in a cluster that has had its ID since epoch 1. Only a write enables the larger limits
+// of a level; until then, a Get or a read-only transaction that needs them fails with TooLarge.
 //
 // In per-object protocols, these commands enable level 3: a Put, DeleteRange or Scan of a single key; a transaction
 // that compares a revision, a lease or a version other than 0, or that has a Put with a lease or a Scan with bounds on
@@ -18,19 +17,19 @@ namespace Paxi.Core.Commands;
 /// </remarks>
 internal enum FeatureLevel : byte
 {
-    /// <summary>The basic commands of release 0.1.0.</summary>
+    /// <summary>The basic commands, which need no agreement.</summary>
     Plain = 0,
 
-    /// <summary>Revisions, ranges, conditions and leases, since release 0.2.0.</summary>
+    /// <summary>Revisions, ranges, conditions and leases.</summary>
     Revisions = 1,
 
-    /// <summary>Retention settings and revision bumps, since release 0.3.0.</summary>
+    /// <summary>Retention settings and revision bumps.</summary>
     Retention = 2,
 
-    /// <summary>Revisions of single keys where each key has its own log, since release 0.3.0.</summary>
+    /// <summary>Revisions of single keys where each key has its own log.</summary>
     PerKey = 3,
 
-    /// <summary>Keys and values within <c>EntryLimits.Large</c> where there is a total order, since 0.3.0.</summary>
+    /// <summary>Keys and values within <c>EntryLimits.Large</c> where there is a total order.</summary>
     LargeEntries = PerKey,
 
     /// <summary>Binary keys, bulk deletes and longer transactions, as <c>EntryLimits.Extended</c> allows.</summary>

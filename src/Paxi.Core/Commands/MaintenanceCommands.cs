@@ -8,8 +8,7 @@ namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Reads how much history the store keeps. The result is a <see cref="RetentionResult"/>. Unless its mode is
-/// <c>Any</c>, its first use needs every voter to run release 0.3.0 or later, and fails with
-/// <see cref="StoreFault.NotBegun"/> until then.
+/// <c>Any</c>, it fails with <see cref="StoreFault.NotBegun"/> until every voter has agreed on its feature level.
 /// </summary>
 public sealed record GetRetention : StoreCommand
 {

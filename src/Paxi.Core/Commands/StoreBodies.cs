@@ -17,8 +17,8 @@ internal static class StoreBodies
     private const int FloorBytes = 1 + sizeof(long);
 
     /// <summary>
-    /// Follows each code above <see cref="StoreCode.Tick"/>. Releases 0.1.0 and 0.2.0 let any bytes with such a code
-    /// into the log and refuse them there, and every later version must do the same when it executes that log.
+    /// Follows each code above <see cref="StoreCode.Tick"/>. A stored log may have any bytes with such a code,
+    /// which were refused when they were first executed. Without the signature, a replay refuses them too.
     /// </summary>
     public static ReadOnlySpan<byte> Signature => [0xE3, 0x1B, 0x76, 0xA9, 0x40, 0xCD, 0x58];
 
@@ -34,7 +34,7 @@ internal static class StoreBodies
 
     /// <summary>
     /// The code of the command inside such a wrapper. A nested <see cref="StoreCode.Extended"/> counts as a malformed
-    /// plain command, so that it is rejected with the same text as in release 0.3.0.
+    /// plain command, so that a replay rejects it with the text that sessions have stored.
     /// </summary>
     public static StoreCode CodeInLarge(ReadOnlySpan<byte> body) =>
         CodeOf(body[LargeBytes..]) is not StoreCode.Extended and var code ? code : StoreCode.None;

@@ -45,7 +45,7 @@ internal enum StoreCode : byte
 
     /// <summary>
     /// A client's wrapper around a plain command, a put or a conditional, to which <see cref="EntryLimits.Large"/>
-    /// applies. Without it, the same bytes are rejected, as they are by earlier releases.
+    /// applies. Without it, the same bytes are rejected, so a stored log replays unchanged.
     /// </summary>
     Large = 31,
 

@@ -38,8 +38,8 @@ internal static partial class StoreRefusals
     public static byte[] Body(StoreFault fault, string line) => Encoding.UTF8.GetBytes(Reason(fault, line, 0, 0));
 
     /// <summary>
-    /// The error of a store without revisions. It has the same text as in a release that does not know the command,
-    /// because sessions store the text and must be equal on replicas of both releases.
+    /// The error of a store without revisions. It has the same text as for an unknown command, because sessions store
+    /// the text, and a replay of a stored log must give the same one.
     /// </summary>
     public static InvalidCommandException Unknown(StoreCode code) =>
         new(string.Create(CultureInfo.InvariantCulture, $"{(byte)code} {NotACommand}"));

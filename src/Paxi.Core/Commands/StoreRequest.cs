@@ -6,9 +6,9 @@ namespace Paxi.Core.Commands;
 
 /// <summary>
 /// The prefix that a client puts before a <see cref="StoreCommand"/>. Replicas would diverge if some executed a command
-/// that an earlier release rejects. So only <c>StoreAdmission</c> removes the prefix, once all voters support the
-/// command. If an earlier release lets a prefixed command into the log, all releases reject it and store the same error
-/// in their sessions. The prefix also distinguishes these commands from those of a custom state machine.
+/// that others reject. So only <c>StoreAdmission</c> removes the prefix, once all voters support the command. If a
+/// stored log has a prefixed command, every replica rejects it and stores the same error in its sessions. The prefix
+/// also distinguishes these commands from those of a custom state machine.
 /// <code>
 /// request := mark{12}, command
 /// </code>

@@ -118,7 +118,7 @@ public enum StoreFault : byte
     NoOrder = 1,
 
     /// <summary>
-    /// The command is not enabled yet, because a voter runs an earlier release or has not reported its release.
+    /// The command is not enabled yet, because a voter has not agreed on its feature level.
     /// </summary>
     NotBegun,
 

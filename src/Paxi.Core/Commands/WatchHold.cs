@@ -7,8 +7,7 @@ namespace Paxi.Core.Commands;
 
 /// <summary>
 /// Asks a replica to hold a local <see cref="ReadChanges"/> until one of its keys changes. The request is the read's
-/// first range, which ends before it starts and so contains no key. Release 0.2.0 therefore answers such a read at
-/// once, like any other.
+/// first range, which ends before it starts and so contains no key. da70e9b6 sends and reads this form:
 /// <code>
 /// start := 0xFF, "hold", channel u32
 /// end   := 0x01
@@ -40,7 +39,7 @@ internal static class WatchHold
 
     /// <summary>
     /// Where each key has its own log, the number of the read's ranges for which the replica reaches no quorum. It is
-    /// sent in place of the slot. Releases up to 0.5.0 always send 0.
+    /// sent in place of the slot.
     /// </summary>
     public static long CutOffRanges(Reply answer) => answer.Slot;
 

@@ -28,8 +28,7 @@ internal sealed record DeploymentIdentity
     public ulong Id { get; }
 
     /// <summary>
-    /// The epoch in which the identity was agreed. It is 1, unless the cluster was created by a release without cluster
-    /// IDs.
+    /// The epoch in which the identity was agreed. It is 1, unless the cluster first ran without an ID.
     /// </summary>
     public long Since { get; }
 

@@ -12,9 +12,6 @@ namespace Paxi.Actors.Epochs;
 /// </summary>
 public sealed record Epoch
 {
-    /// <summary>The highest <see cref="Level"/> that releases 0.5.0 to 0.8.0 support.</summary>
-    internal const int NewestLevel = 5;
-
     /// <summary>The highest <see cref="Level"/> that this release supports.</summary>
     internal const int HighestLevel = 7;
 
@@ -52,7 +49,7 @@ public sealed record Epoch
     public ImmutableArray<ReplicaId> Before { get; }
 
     /// <summary>
-    /// The cluster ID and the journal IDs of the members. Null while a voter runs a release without these IDs.
+    /// The cluster ID and the journal IDs of the members. Null in a stored epoch that has no such IDs.
     /// </summary>
     internal DeploymentIdentity? Identity { get; init; }
 
@@ -71,9 +68,7 @@ public sealed record Epoch
     /// <summary>The old placement in a joint epoch. Otherwise null.</summary>
     internal Placement? PlacementBefore { get; init; }
 
-    /// <summary>
-    /// Whether this epoch and all later ones have a placement. Releases up to 0.3.0 can enter none of them.
-    /// </summary>
+    /// <summary>Whether this epoch and all later ones have a placement.</summary>
     internal bool HasPlacement => Placement is not null && (!IsJoint || PlacementBefore is not null);
 
     /// <summary>Records the erasures of keys, and the revisions and tokens that must not be reused.</summary>
@@ -200,12 +195,12 @@ public sealed record Epoch
             Level = Level,
         };
 
-    /// <summary>Whether both epochs can be of one cluster. Epochs of release 0.1.0 have no cluster ID.</summary>
+    /// <summary>Whether both epochs can be of one cluster. A stored epoch may have no cluster ID.</summary>
     internal bool CanFollow(Epoch earlier) =>
         earlier.Identity is { } own ? own.Id == Identity?.Id : Identity is null || earlier.Number < Identity.Since;
 
     /// <summary>
-    /// Earlier releases refuse an epoch of a later format, whose header begins with an empty list of voters.
+    /// An empty list of voters marks an epoch with a header, which begins with the number of its format.
     /// <code>
     /// epoch := number, [0, header], voters, before, [identity, [in-sync set]]
     /// header := 2, placement, 0 | 1 placement-before, generation
@@ -240,7 +235,7 @@ public sealed record Epoch
 
     /// <summary>
     /// Reads an epoch, which must be the last field of its message. The identity and then the in-sync set are present
-    /// only if more bytes follow, because earlier releases do not write them.
+    /// only if more bytes follow.
     /// </summary>
     /// <exception cref="WireFormatException">The bytes are not a valid epoch.</exception>
     internal static Epoch Read(ref WireReader reader)

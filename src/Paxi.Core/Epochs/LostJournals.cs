@@ -5,8 +5,7 @@ namespace Paxi.Core.Epochs;
 
 /// <summary>The IDs of the journals of zones that were removed as lost. Immutable and compared by content.</summary>
 /// <remarks>
-/// The journals of each zone are followed by a marker with the zone's number. A release that does not know the markers
-/// takes them for IDs that no journal has, and passes them on.
+/// The journals of each zone are followed by a marker with the zone's number. No journal has a marker as its ID.
 /// </remarks>
 internal sealed record LostJournals(ImmutableArray<ulong> Ids)
 {

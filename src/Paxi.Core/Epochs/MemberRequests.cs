@@ -13,8 +13,8 @@ internal sealed record ChangeMembers(IReadOnlyList<ReplicaId> Add, IReadOnlyList
 public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage
 {
     /// <summary>
-    /// Encodes an unknown outcome at the end of <see cref="Error"/>. It is part of the wire format, because earlier
-    /// releases cannot read this message with another field.
+    /// Encodes an unknown outcome at the end of <see cref="Error"/>. It is part of the wire format, because
+    /// da70e9b6 cannot read this message with another field.
     /// </summary>
     private const string UnknownMarker = "; the change may still complete";
 

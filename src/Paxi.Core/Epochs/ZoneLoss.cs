@@ -37,7 +37,7 @@ internal sealed record ZoneLoss
     internal long FenceFloor { get; init; }
 
     /// <summary>
-    /// Whether a lock that may outlast <see cref="ClosedFor"/> stays held. Release 0.4.0 releases every lock. The
+    /// Whether a lock that may outlast <see cref="ClosedFor"/> stays held. At level 0, every lock is released. The
     /// choice is stored here because replicas may rewrite their keys in different epochs, and must all agree.
     /// </summary>
     internal bool KeepsHeldLocks { get; init; }

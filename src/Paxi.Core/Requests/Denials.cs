@@ -8,8 +8,8 @@ namespace Paxi.Core.Requests;
 
 /// <summary>
 /// Builds the reply to commands whose caller lacks a permission. It names no proposer, which distinguishes it from a
-/// gateway's refusal. The status is not "invalid", because a client of release 0.1.0 would report that as a certain
-/// failure although an earlier attempt may have taken effect.
+/// gateway's refusal. The status is not "invalid", which means a certain failure, because an earlier attempt may have
+/// taken effect.
 /// </summary>
 internal static class Denials
 {

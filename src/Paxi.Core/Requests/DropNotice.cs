@@ -6,8 +6,7 @@ namespace Paxi.Core.Requests;
 
 /// <summary>
 /// Tells a client that a replica has dropped some commands or their results. Unlike a refusal, it does not say whether
-/// they took effect. It travels as a <see cref="ClientReplies"/> without results for a session that no client has, so
-/// the clients and gateways of releases up to 0.6.0 ignore it.
+/// they took effect. It travels as a <see cref="ClientReplies"/> without results for a session that no client has.
 /// <code>
 /// notice := session u64, needsPause bool, sequence varint*
 /// </code>

@@ -1,5 +1,3 @@
-using Paxi.Core.Compatibility;
-
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
@@ -16,7 +14,6 @@ public class InvariantViolationException(string message) : InvalidOperationExcep
     internal static Exception? FindIn(Exception? failure) => failure switch
     {
         null or InvariantViolationException => failure,
-        _ when OldErrors.IsInvariantViolation(failure) => failure,
         _ => FindIn(failure.InnerException),
     };
 }

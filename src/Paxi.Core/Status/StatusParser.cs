@@ -7,7 +7,7 @@ using Paxi.Shared;
 namespace Paxi.Core.Status;
 
 /// <summary>
-/// Converts the text of a status from any release into a <see cref="ParsedStatus"/>. A malformed value counts as
+/// Converts the text of a status into a <see cref="ParsedStatus"/>. A malformed value counts as
 /// missing, because it may come from a peer or from a custom protocol that gives the key another meaning.
 /// </summary>
 internal static class StatusParser

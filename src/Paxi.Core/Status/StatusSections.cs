@@ -5,7 +5,7 @@ namespace Paxi.Core.Status;
 
 /// <summary>A replica's connections to the other voters.</summary>
 /// <param name="HasAnswered">False if the links were too busy to report their status.</param>
-/// <param name="Hears">The voters whose keepalives arrive, and the replica itself. Null up to release 0.4.0.</param>
+/// <param name="Hears">The voters whose keepalives arrive, and the replica itself. Null without keepalives.</param>
 /// <param name="Active">The voters that have sent a message recently.</param>
 /// <param name="Unavailable">The voters that are not connected or cannot vote.</param>
 /// <param name="Awaited">The voters whose first answer may still be on its way.</param>
@@ -24,17 +24,17 @@ internal sealed record LinksStatus(
 /// <summary>The newest membership configuration that a replica knows.</summary>
 /// <param name="Voters">In a joint epoch, these are only the new voters.</param>
 /// <param name="InSync">The in-sync replica set, as in a chain; empty if a quorum is enough.</param>
-/// <param name="Level">The feature level; null in a protocol without levels, and up to release 0.4.0.</param>
+/// <param name="Level">The feature level; null in a protocol without levels.</param>
 /// <param name="IsSynced">Whether the replica has copied the state that it needs to vote.</param>
 /// <param name="Heard">The voters whose membership heartbeats have arrived recently.</param>
-/// <param name="NeverJoined">The voters that have never taken part. Empty up to release 0.6.0.</param>
+/// <param name="NeverJoined">The voters that have never taken part.</param>
 internal sealed record EpochStatus(
     long? Number, string? ClusterId, bool IsJoint, ImmutableArray<ReplicaId> Voters, ImmutableArray<ReplicaId> InSync,
     long? Level, bool IsSynced, ImmutableArray<ReplicaId>? Heard, ImmutableArray<ReplicaId> NeverJoined);
 
 /// <summary>The leader that a replica knows, and the figures of its requests and its store.</summary>
 /// <param name="WatchRevision">The revision that every watch which keeps up has read.</param>
-/// <param name="HasWriteLimits">Null before release 0.7.0, and if the replica has no use for that level.</param>
+/// <param name="HasWriteLimits">Null if the replica has no use for that level.</param>
 internal sealed record GatewayStatus(
     ReplicaId? Leader, Ballot? Ballot, long? TakenCommands, long? RefusedRequests, long? Keys, long? StoreBytes,
     long? Revision, bool HasWatches, long? WatchRevision, bool? HasWriteLimits);
@@ -48,7 +48,7 @@ internal sealed record GatewayStatus(
 /// <param name="RefusedBy">The limit that a recently refused write would still exceed.</param>
 /// <param name="DiskNeeded">The free disk space that the replica needs to compact its journal.</param>
 /// <param name="IsDiskLow">Whether the replica is a voter whose disk has no room for writes.</param>
-/// <param name="Live">The size of the keys and their current values; null before release 0.7.0.</param>
+/// <param name="Live">The size of the keys and their current values.</param>
 internal sealed record QuotaStatus(
     long? Limit, long? Used, long Default, bool IsConfigured, long Set, long Version, ReplicaId? FullReplica,
     WriteLimit? RefusedBy, long? DiskNeeded, bool IsDiskLow, long? Live, long? OldVersions)

@@ -51,7 +51,7 @@ internal static class Conditions
     /// <exception cref="InvalidCommandException">A key may be written twice.</exception>
     public static void CheckWrites(Conditional conditional, MvccStore store)
     {
-        // Sessions store the error, so a transaction that earlier releases accept must name the key that they name.
+        // Sessions store the error, so a transaction within the basic limit must name the same key in every replay.
         if (CountOperations(conditional.Then) + CountOperations(conditional.Else) <= StoreLimits.Parts)
         {
             Collect(conditional, store, []);

@@ -6,7 +6,7 @@ namespace Paxi.KeyValue.Execution;
 /// <summary>
 /// Keeps fencing tokens above those of erased and lost locks. A client chooses its token above that of the record that
 /// it replaces, so the store gives an absent lock a released record first. The client's condition then fails, and it
-/// tries again as it does after any other holder. That works with clients of every release.
+/// tries again as it does after any other holder.
 /// </summary>
 internal static class FenceFloor
 {

@@ -33,21 +33,21 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 public sealed partial class KeyValueStore : IBuiltInStore
 {
-    /// <summary>The size of a key, in bytes of UTF-8, that every protocol and every release accepts.</summary>
+    /// <summary>The size of a key, in bytes of UTF-8, that every protocol accepts at every feature level.</summary>
     public const int MaxKeyBytes = KeyValueLimits.MaxKeyBytes;
 
-    /// <summary>The size of a value, in bytes, that every protocol and every release accepts.</summary>
+    /// <summary>The size of a value, in bytes, that every protocol accepts at every feature level.</summary>
     public const int MaxValueBytes = KeyValueLimits.MaxValueBytes;
 
     /// <summary>
     /// The maximum size of a key, in bytes. A key above <see cref="MaxKeyBytes"/> needs a protocol with a
-    /// total order, and release 0.3.0 or later on every voter.
+    /// total order, and feature level 3.
     /// </summary>
     public const int MaxLargeKeyBytes = KeyValueLimits.MaxLargeKeyBytes;
 
     /// <summary>
     /// The maximum size of a value, in bytes. A value above <see cref="MaxValueBytes"/> needs a protocol with a total
-    /// order, and release 0.3.0 or later on every voter.
+    /// order, and feature level 3.
     /// </summary>
     public const int MaxLargeValueBytes = KeyValueLimits.MaxLargeValueBytes;
 
@@ -254,7 +254,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
             ExecuteMvcc(code, command, result);
         }
 
-        // Snapshots then record the level, so that an earlier release refuses them by their form.
+        // Snapshots then record the level, so that a replica without that level refuses them by their form.
         var level = StoreCommandTable.Of(limits.Wrapper).Level;
         if (Retention.Level < level && !StoreBodies.IsReadOnly(command))
         {

@@ -20,10 +20,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     private readonly CreationIndexes _indexes = new(store);
     private long _sorted;
 
-    /// <summary>
-    /// Whether the page has a key that is not UTF-8. Clients up to 0.3.0 reject a page with this flag. They would
-    /// otherwise change the key, and skip or repeat keys when they continue after it.
-    /// </summary>
+    /// <summary>Whether the page has a key that is not UTF-8. The result has a flag for that.</summary>
     private bool _hasBinaryKey;
 
     /// <summary>The keys and changes that sorted scans have read. It is not part of the state.</summary>

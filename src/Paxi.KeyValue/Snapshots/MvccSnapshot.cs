@@ -17,8 +17,7 @@ namespace Paxi.KeyValue.Snapshots;
 /// keys     := count, (key, create revision, mod revision, version, lease, versions){count}
 /// changes  := (length, <see cref="Change"/>)*
 /// </code>
-/// With <see cref="History.HidesVersions"/>, the varint of the form is padded to two bytes. Earlier releases reject any
-/// new field, but read this as the same number, so a rollback remains possible.
+/// With <see cref="History.HidesVersions"/>, the varint of the form is padded to two bytes.
 /// </summary>
 internal sealed class MvccSnapshot : ISnapshotParts
 {

@@ -3,9 +3,9 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.Changes;
+using Paxi.Actors.Epochs.Levels;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 

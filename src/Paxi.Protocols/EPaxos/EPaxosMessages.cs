@@ -153,8 +153,7 @@ internal sealed record Checkpointed(ReplicaId From, long Round, Frontier Floor, 
 
 /// <summary>A heartbeat, which is sent to all members twice per election timeout.</summary>
 /// <param name="Hears">
-/// The members whose heartbeats reach the sender. It lists itself only while a quorum hears it and is heard by it; a
-/// replica of release 0.2.0 always does.
+/// The members whose heartbeats reach the sender. It lists itself only while a quorum hears it and is heard by it.
 /// </param>
 /// <param name="Committed">The instances that the sender has committed.</param>
 /// <param name="Seen">The instances that the sender knows to exist.</param>

@@ -38,10 +38,7 @@ internal sealed record Grouped(byte Group, IWireMessage Message) : IWireMessage
     public int SizeHint => 2 + Message.SizeHint;
 }
 
-/// <summary>
-/// Carries a <see cref="HandoverNote"/> under a tag of its own. Releases 0.1.0 and 0.2.0 skip a message with an unknown
-/// tag, but they discard the whole envelope if the unknown tag is inside a <see cref="PaxosGroups.Grouped"/>.
-/// </summary>
+/// <summary>Carries a <see cref="HandoverNote"/> under a tag of its own, where da70e9b6 expects it.</summary>
 internal sealed record GroupedHandover(Grouped Grouped) : IWireMessage
 {
     public int SizeHint => Grouped.SizeHint;

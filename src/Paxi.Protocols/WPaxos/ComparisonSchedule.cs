@@ -113,8 +113,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         var peer = Find(result.Announced.From);
         peer.SettledBy ??= now + (SettleTimeouts * options.ElectionTimeout);
         peer.HasCaughtUp = result.Announced.HasCaughtUp || (peer.HasCaughtUp && !result.IsNewStart);
-        peer.HasSettled = result.Announced.HasSettled
-            || (peer.HasSettled == true && !result.IsNewStart && !result.IsRepeated);
+        peer.HasSettled = result.Announced.HasSettled || (peer.HasSettled && !result.IsNewStart && !result.IsRepeated);
     }
 
     /// <summary>
@@ -212,8 +211,8 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
         public bool HasCaughtUp { get; set; }
 
-        /// <summary>Whether the peer has settled its recovered votes. Releases up to 0.3.0 leave it null.</summary>
-        public bool? HasSettled { get; set; }
+        /// <summary>Whether the peer has settled its recovered votes.</summary>
+        public bool HasSettled { get; set; }
 
         public TimeSpan? SettledBy { get; set; }
 
@@ -238,7 +237,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
         public TimeSpan? DiffersSince { get; set; }
 
-        public bool IsSettling(TimeSpan now) => IsReachable == true && HasSettled == false && now <= SettledBy;
+        public bool IsSettling(TimeSpan now) => IsReachable == true && !HasSettled && now <= SettledBy;
 
         public bool IsComparedOrGivenUp(TimeSpan now) => IsCompared || (HasFailed && !(now <= SettledBy));
     }

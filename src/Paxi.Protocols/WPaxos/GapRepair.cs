@@ -46,7 +46,7 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
             return;
         }
 
-        owner.CanAnswer = true;
+        owner.HasAnnounced = true;
         if (result.IsNewStart)
         {
             AskOthers(owner, now);
@@ -69,7 +69,6 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
     {
         var peer = Find(id)!;
         peer.IsEqual = isEqual;
-        peer.CoveredUpTo = peer.CanAnswer ? peer.CoveredUpTo : now;
         if (isEqual && peer.Open is { } gap && gap.Since < now)
         {
             // The heartbeat may be older than the gap, so the end of the gap remains.
@@ -92,7 +91,7 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
                 Reopen(peer, asked, 2 * asked.Timeout);
             }
 
-            if (peer is { Open: { } gap, Asked: null, CanAnswer: true, IsEqual: false } && isReachable(peer.Id)
+            if (peer is { Open: { } gap, Asked: null, HasAnnounced: true, IsEqual: false } && isReachable(peer.Id)
                 && !context.Saturation.MayBeQueued(gap.Since, now, peer.Id))
             {
                 Ask(peer, gap, now);
@@ -179,8 +178,8 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
         /// <summary>Whether the other peers are asked for the gaps that this one has left unanswered.</summary>
         public bool AreOthersAsked { get; set; }
 
-        /// <summary>Whether the peer knows <see cref="RecentRequest"/>, which releases up to 0.3.0 do not.</summary>
-        public bool CanAnswer { get; set; }
+        /// <summary>The first announcement opens a gap, so a request before it would be repeated.</summary>
+        public bool HasAnnounced { get; set; }
 
         public bool IsEqual { get; set; }
 

@@ -275,7 +275,7 @@ internal sealed class PeersActor : RoleActor
     /// <summary>Whether the peers' recent slots can repair what this replica missed in the last epoch.</summary>
     private static bool AreRecentSlotsEnough(ReplicaContext context, long lastEpoch)
     {
-        // At level 0, a peer may run release 0.4.0, which forgets its recent slots with each epoch.
+        // Only from level 5 on may a replica rely on its peers to keep their recent slots across epochs.
         if (context.Epoch.Level <= 0)
         {
             return false;
@@ -321,12 +321,9 @@ internal sealed class PeersActor : RoleActor
         (_hearsQuorum, _reached) = (served == groups.Length, reached);
         var canVote = CanVote;
         var beat = new Beat(_context.Self, _ownTable.Objects, _ownTable.Digest);
-        IWireMessage withReach = reached == VoteSet.All(_peers.Length) ? beat : new PartialBeat(beat, reached);
+        IWireMessage heartbeat = reached == VoteSet.All(_peers.Length) ? beat : new PartialBeat(beat, reached);
         foreach (var peer in _peers.OfType<Peer>())
         {
-            // Releases up to 0.3.0 do not know PartialBeat, and never run with placement rules.
-            var heartbeat = _hearsQuorum && !HasAnnounced(peer) ? beat : withReach;
-
             // A silent peer may still hear this replica, and has no other way to learn that it is not heard.
             var hearsPeer = canVote && !IsSilent(peer);
             _context.Links.Send(peer.Id, served > 0 && hearsPeer ? heartbeat : new NoQuorum(_context.Self, hearsPeer));
@@ -433,10 +430,7 @@ internal sealed class PeersActor : RoleActor
         /// <summary>How much later than usual its next heartbeat may come.</summary>
         public TimeSpan Deferral { get; set; }
 
-        /// <summary>
-        /// When the peer last sent <see cref="Announced"/>. Releases up to 0.3.0 send none. They do not know
-        /// <see cref="BeatDeferred"/> either, and need every heartbeat.
-        /// </summary>
+        /// <summary>When the peer last sent <see cref="Announced"/>, which shows that its roles answer.</summary>
         public TimeSpan AnnouncedAt { get; set; } = TimeSpan.MinValue;
 
         public bool IsLate { get; set; }

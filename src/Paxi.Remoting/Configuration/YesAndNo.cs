@@ -6,7 +6,7 @@ namespace Paxi.Remoting.Configuration;
 
 /// <summary>
 /// Rewrites HOCON's <c>yes</c> and <c>no</c> as <c>on</c> and <c>off</c>, because Akka's parser does not read them as
-/// booleans. Peers of earlier releases therefore never receive those words as shared settings.
+/// booleans.
 /// </summary>
 internal static class YesAndNo
 {

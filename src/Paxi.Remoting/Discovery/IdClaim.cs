@@ -5,8 +5,7 @@ namespace Paxi.Remoting.Discovery;
 
 /// <summary>
 /// Tells a replica that a node at another address has started with its ID. The node sends the text to the actor
-/// <see cref="ClusterInfo.ActorName"/> before it asks that actor whether the ID is taken. Releases up to 0.8.0 ignore
-/// it.
+/// <see cref="ClusterInfo.ActorName"/> before it asks that actor whether the ID is taken.
 /// </summary>
 /// <param name="Node">The address that the starting node advertises.</param>
 internal sealed record IdClaim(ReplicaId Id, Address Node)

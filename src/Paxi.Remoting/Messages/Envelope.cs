@@ -30,7 +30,7 @@ internal sealed record Envelope(ReplicaId From, uint Settings, IReadOnlyList<IWi
     internal ByteCount? Count { get; init; }
 
     /// <summary>
-    /// An envelope without content reports that the link to its sender is saturated. Every release can read it.
+    /// An envelope without content reports that the link to its sender is saturated.
     /// </summary>
     internal bool ReportsSaturation => Messages.Count == 0 && Stamp.IsEmpty;
 

@@ -92,7 +92,7 @@ internal sealed class HyperionCodec
 
     /// <summary>
     /// Checks a message and replaces the type names in it. Hyperion names the assembly of a list's element type. On the
-    /// wire that is always the assembly of releases 0.1.0 and 0.2.0, which accept no other and which a client may lack.
+    /// wire that is always Paxi.Actors, which da70e9b6 expects, and which a client may lack.
     /// </summary>
     private ReadOnlyMemory<byte> WithNames(ReadOnlyMemory<byte> message, Dictionary<Type, string> names)
     {

@@ -171,7 +171,7 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Sets <see cref="ReplicaStart.SendsKeepalives"/> for the replicas that start from now on.</summary>
     internal bool SendsKeepalives { get; set; }
 
-    /// <summary>Replicas that offer no <see cref="Epoch.Level"/> from their next start, like release 0.4.0.</summary>
+    /// <summary>Replicas that offer no <see cref="Epoch.Level"/> from their next start.</summary>
     internal HashSet<ReplicaId> NotUpgraded { get; } = [];
 
     /// <summary>The highest <see cref="Epoch.Level"/> that the other replicas offer from their next start.</summary>

@@ -80,7 +80,7 @@ public sealed class ScriptTests : CommandLineSpec
         Cluster.Client = _ =>
         {
             Interrupt.Cancel();
-            return new Reply { Outcome = outcome, Error = "cancelled" };
+            return new Reply { Outcome = outcome, FailureKind = FailureKind.Cancelled, Error = "cancelled" };
         };
         Assert.Equal(status, (await RunAsync(line)).Status);
     }
@@ -91,7 +91,7 @@ public sealed class ScriptTests : CommandLineSpec
         Cluster.Client = _ =>
         {
             Interrupt.Cancel();
-            return new Reply { Outcome = Outcome.Unknown, Error = "cancelled" };
+            return new Reply { Outcome = Outcome.Unknown, FailureKind = FailureKind.Cancelled, Error = "cancelled" };
         };
         Input = "put a 1\nput a 2\n"u8.ToArray();
         var ran = await RunAsync("shell --json");

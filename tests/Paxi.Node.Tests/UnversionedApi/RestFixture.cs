@@ -7,8 +7,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Levels;
 using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
@@ -95,7 +95,7 @@ public sealed class RestFixture : IAsyncLifetime
         }
         catch (OperationCanceledException)
         {
-            return new Reply { Outcome = Outcome.Unknown, Error = "cancelled" };
+            return new Reply { Outcome = Outcome.Unknown, FailureKind = FailureKind.Cancelled, Error = "cancelled" };
         }
     }
 

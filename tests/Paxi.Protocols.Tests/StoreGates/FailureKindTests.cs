@@ -39,9 +39,9 @@ public sealed class FailureKindTests
     [InlineData(FailureKind.NoQuorum, "invalid", true)]
     [InlineData(FailureKind.PermissionDenied, "timed out", false)]
     [InlineData(FailureKind.StoreFull, "overloaded, retry", false)]
-    [InlineData(FailureKind.None, "timed out before it was sent", true)]
+    [InlineData(FailureKind.None, "timed out before it was sent", false)]
     [InlineData(FailureKind.None, "denied: no permission", false)]
-    public void The_text_decides_about_a_retry_only_without_a_kind(FailureKind kind, string text, bool isRetried)
+    public void The_text_never_decides_about_a_retry(FailureKind kind, string text, bool isRetried)
     {
         var reply = Replies.Failed(text, kind);
         var store = new StoreClient((_, _) => Task.FromResult(reply), TimeProvider.System);

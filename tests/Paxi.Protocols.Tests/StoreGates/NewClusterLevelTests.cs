@@ -1,5 +1,4 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;

@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Compatibility;
+using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;

@@ -241,10 +241,10 @@ public sealed class TransferTests(ITestOutputHelper output) : HandoverSpec
     }
 
     [Fact]
-    public void Followers_of_an_older_release_elect_a_leader_as_after_a_crash()
+    public void Followers_that_miss_the_notes_elect_a_leader_as_after_a_crash()
     {
         var current = new ReplicaId(1, 1);
-        Start(new PlantedProtocol(new PlantedBug("older followers", "they skip the notes of a transfer", "")
+        Start(new PlantedProtocol(new PlantedBug("deaf followers", "they skip the notes of a transfer", "")
         {
             Checks = [],
             Plants = new Dictionary<string, Plant>

@@ -85,28 +85,13 @@ public sealed class AbsentReadTests
     }
 
     [Fact]
-    public void Misses_use_phase_1_while_the_peers_run_an_earlier_release()
-    {
-        var isUpgraded = false;
-        using var cluster = Regions.Start(Filtered((_, message) =>
-            isUpgraded || message is not Confirm { Places: [{ Ballot.IsZero: true }, ..] }));
-        Assert.InRange(Miss(cluster, "1.1").TotalMilliseconds, 250, 450);
-        Assert.InRange(Miss(cluster, "1.1").TotalMilliseconds, 60, 100);
-        var rows = Rows(cluster);
-        Assert.True(rows > 0);
-
-        isUpgraded = true;
-        cluster.World.Advance(TimeSpan.FromSeconds(1));
-        Miss(cluster, "1.1", count: 10);
-        Assert.Equal(rows, Rows(cluster));
-    }
-
-    [Fact]
     public void The_quota_counts_rows_that_have_only_a_promise()
     {
-        using var cluster = Regions.Start(
-            Filtered(static (_, message) => message is not Confirm { Places: [{ Ballot.IsZero: true }, ..] }),
-            "store.quota = 1M, store.reclaim = off");
+        // A refused read goes to an owner, which runs phase 1 for its key.
+        var refusing = Rewritten(static (_, message) => message is Confirm { Places: [{ Ballot.IsZero: true }, ..] } ask
+            ? ask with { Places = [.. ask.Places.Select(static place => place with { Object = new("first"u8) })] }
+            : message);
+        using var cluster = Regions.Start(refusing, "store.quota = 1M, store.reclaim = off");
         Assert.Equal(Outcome.Done, cluster.ClientAt("1.1").Execute(new Set("first", Value)).Outcome);
         Miss(cluster, "1.1", count: 900, nameLength: 1000);
         cluster.World.Advance(TimeSpan.FromSeconds(1));
@@ -150,12 +135,15 @@ public sealed class AbsentReadTests
 
     /// <summary>WPaxos whose roles send only the messages that pass the filter.</summary>
     internal static PlantedProtocol Filtered(Func<ReplicaId, IWireMessage, bool> passes) =>
+        Rewritten((self, message) => passes(self, message) ? message : null);
+
+    private static PlantedProtocol Rewritten(Func<ReplicaId, IWireMessage, IWireMessage?> rewrite) =>
         new(new PlantedBug("filtered", "", "")
         {
             Checks = [],
             ChangesMembers = true,
             Protocol = WPaxosProtocol.WPaxos,
             Plants = WPaxosProtocol.WPaxos.Roles.ToDictionary(static role => role.Name, _ => Seams.Hands(
-                context => context.Sending((_, message) => passes(context.Self, message) ? message : null))),
+                context => context.Sending((_, message) => rewrite(context.Self, message)))),
         });
 }

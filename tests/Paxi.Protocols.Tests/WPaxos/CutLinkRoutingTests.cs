@@ -57,7 +57,7 @@ public sealed class CutLinkRoutingTests
     }
 
     [Fact]
-    public void Keys_stay_available_if_their_home_does_not_report_the_cut_as_in_release_0_6_0()
+    public void Keys_stay_available_if_their_home_does_not_report_the_cut()
     {
         var protocol = new PlantedProtocol(new PlantedBug("plain heartbeats", "", "")
         {

@@ -72,27 +72,6 @@ public sealed class DeafOwnerTests
         Assert.All(keys, key => Assert.Equal(owner, cluster.LeaderOf(key)));
     }
 
-    /// <summary>A replica of the first release passes over what it does not know, and suspects whom it has no beat of.</summary>
-    [Fact]
-    public void Replicas_that_know_only_plain_heartbeats_take_over_a_timeout_later()
-    {
-        var beatsAlone = Seams.Hands(static context => context.Sending(static (_, message) => message is Beat ? message : null));
-        var protocol = new PlantedProtocol(new PlantedBug("beats alone", "", "")
-        {
-            Checks = [],
-            Protocol = WPaxosProtocol.M2Paxos,
-            Plants = new Dictionary<string, Plant>
-            {
-                [WPaxosRoles.Peers] = (right, context) => context.Self.Node == 1 ? beatsAlone(right, context) : right.Props(context),
-            },
-        });
-        using var cluster = Start(protocol, 1, 3, "");
-        var keys = OwnedByFirst(cluster);
-        Deafen(cluster, 0, isCut: true);
-        cluster.World.Advance(2 * (s_timeout + s_beat));
-        AssertServedAtOnce(cluster, cluster.Replicas[1], keys);
-    }
-
     /// <summary>Nobody beats then, so something else must tell that the links are back.</summary>
     [Fact]
     public void Replicas_that_were_all_alone_find_each_other_again()

@@ -1,7 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Levels;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -22,15 +22,12 @@ public sealed class HeldStateTests : ReplicaSpec
     public HeldStateTests()
         : base(WPaxosProtocol.WPaxos, "", [Self, s_peer], new DiskOptions()) => Start();
 
-    /// <summary>The proposer had dropped the result of the delete, so the transaction fitted there.</summary>
-    [Theory]
-    [InlineData(1_000, 201_000, 202_000)]
-    [InlineData(WPaxosWire.MaxPartBytes - 1_000, WPaxosWire.MaxPartBytes - 1_000, WPaxosWire.MaxPartBytes)]
-    public void Its_results_are_dropped_only_if_it_would_not_fit_a_frame(int holdBytes, int least, int most)
+    [Fact]
+    public void It_includes_the_results_for_retries()
     {
         Place[] places = [Slot(1) with { Object = new ObjectKey("home") }, Slot(3)];
         var command = Block(3, new Delete("k"));
-        var hold = new Share(ShareKind.Hold, new TransactionId(1, 1), places, command, [new byte[holdBytes], default]);
+        var hold = new Share(ShareKind.Hold, new TransactionId(1, 1), places, command, [new byte[1_000], default]);
         Proposal[] decided =
         [
             new(Slot(1), Block(1, new Set("k", new byte[200_000]))),
@@ -39,7 +36,7 @@ public sealed class HeldStateTests : ReplicaSpec
         ];
         Tell(new ExecuteDecided(decided, IsOwn: false));
         Tell(new StateRequest(s_peer, [Slot(0)]));
-        Assert.InRange(Assert.Single(Take<ObjectState>()).Message.State.Length, least, most);
+        Assert.InRange(Assert.Single(Take<ObjectState>()).Message.State.Length, 201_000, 202_000);
     }
 
     [Theory]

@@ -44,14 +44,6 @@ public sealed class IdleHeartbeatTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_released_replica_gets_every_heartbeat()
-    {
-        using var zone = new Zone(Idle, isFirstReleased: true);
-        Assert.Equal(FullRate, zone.BeatsPerSecond());
-        Assert.Empty(zone.Suspicions);
-    }
-
-    [Fact]
     public void A_short_election_timeout_keeps_the_full_rate()
     {
         using var zone = new Zone(Idle, "election-timeout = 300ms\nlease.duration = 0");
@@ -105,12 +97,10 @@ public sealed class IdleHeartbeatTests(ITestOutputHelper output)
     /// <summary>Three replicas whose timers are evenly out of phase. The first one owns a key.</summary>
     private sealed class Zone : IDisposable
     {
-        private readonly bool _isFirstReleased;
         private int _beats;
 
-        public Zone(int rest, string settings = "", bool isFirstReleased = false)
+        public Zone(int rest, string settings = "")
         {
-            _isFirstReleased = isFirstReleased;
             var observed = Seams.Hands(context => context.Sending((to, message) => OnSent(context.Self, to, message)));
             var protocol = new PlantedProtocol(new PlantedBug("observed heartbeats", "", "")
             {
@@ -165,8 +155,7 @@ public sealed class IdleHeartbeatTests(ITestOutputHelper output)
                 Suspicions.TryAdd(from, Cluster.World.Now);
             }
 
-            var involvesReleased = _isFirstReleased && (from.Node == 1 || to?.Node == 1);
-            return involvesReleased && message is Announced or BeatDeferred ? null : message;
+            return message;
         }
     }
 }

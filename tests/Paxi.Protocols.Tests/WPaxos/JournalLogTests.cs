@@ -1,8 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Levels;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;

@@ -207,7 +207,7 @@ public sealed class LargeStoreTests : IDisposable
     }
 
     [Theory]
-    [InlineData("no bulk answers, as from release 0.4.0")]
+    [InlineData("no bulk answers")]
     [InlineData("lost, repeated and reordered messages")]
     [InlineData("a source that restarts")]
     public void A_copy_of_small_and_large_values_is_complete_despite(string fault)

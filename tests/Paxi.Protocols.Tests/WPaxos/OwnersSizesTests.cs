@@ -37,15 +37,17 @@ public sealed class OwnersSizesTests() : OwnersSpec("retransmit-interval = 50ms,
         }
     }
 
-    /// <summary>A held object goes to other replicas with its state and its hold, in one message.</summary>
-    [Fact]
-    public void A_hold_is_brief_only_where_the_states_before_and_after_fit_a_message()
+    [Theory]
+    [InlineData(2_500_000, true)]
+    [InlineData(4_200_000, false)]
+    public void A_hold_is_brief_only_where_the_state_after_it_fits_a_message(int bytes, bool isBrief)
     {
         StateOf = static key => new byte[key == Key("y") ? 2_000_000 : 10];
-        StateAfter = static key => new byte[key == Key("y") ? 2_500_000 : 20];
+        StateAfter = key => new byte[key == Key("y") ? bytes : 20];
         Array.ForEach(["x", "y", "z"], Own);
         Propose("x,y,z=1");
-        Assert.Equal([false, true], Vote().SelectMany(static round => round.Proposals).Select(static hold => hold.Share!.IsBrief));
+        var holds = Vote().SelectMany(static round => round.Proposals);
+        Assert.Equal([isBrief, true], holds.Select(static hold => hold.Share!.IsBrief));
     }
 
     [Fact]

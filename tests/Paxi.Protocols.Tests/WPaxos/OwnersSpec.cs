@@ -36,7 +36,7 @@ public abstract class OwnersSpec : ReplicaSpec
     /// <summary>And what a transaction makes of it.</summary>
     protected Func<ObjectKey, ReadOnlyMemory<byte>> StateAfter { get; set; } = static _ => "after"u8.ToArray();
 
-    /// <summary>Whether the deployment has no id yet, as while a replica of 0.1.0 votes.</summary>
+    /// <summary>Whether the deployment has no ID yet.</summary>
     protected virtual bool IsBeingUpgraded => false;
 
     /// <summary>The learner has executed the object up to that slot, and this ties it.</summary>

@@ -1,6 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Links;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
@@ -124,13 +126,30 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void The_first_placement_needs_every_voter()
+    public void The_first_placement_needs_only_the_quorums()
     {
         using var cluster = Regions.Start(WPaxosProtocol.WPaxos);
         cluster.Node("3.2").Crash();
 
-        Assert.Contains("there is none from 3.2", Apply(cluster, new Placement(1, null, [])));
-        Assert.Equal(1, cluster.Epochs.Newest.Number);
+        Assert.Null(Apply(cluster, new Placement(1, null, [])));
+        Assert.NotNull(cluster.Epochs.Newest.Placement);
+    }
+
+    /// <summary>da70e9b6 proposes no first placement without this answer of every voter.</summary>
+    [Fact]
+    public void A_voter_confirms_that_it_supports_placements()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos);
+        var (asker, voter) = (cluster.Replicas[0], cluster.Replicas[1]);
+        var link = cluster.Network.Link(voter.ToString(), asker.ToString());
+        link.IsHeld = true;
+
+        cluster.Node(voter).System.ActorSystem.ActorSelection("/user/replica/epochs")
+            .Tell(new PlacementSupported(asker, WantsReply: true));
+        cluster.World.Advance(TimeSpan.FromMilliseconds(100));
+
+        var sent = link.Held.OfType<Envelope>().SelectMany(static held => held.Messages).OfType<PlacementSupported>();
+        Assert.Equal(new PlacementSupported(voter, WantsReply: false), Assert.Single(sent));
     }
 
     [Fact]

@@ -86,24 +86,6 @@ public sealed class QuorumReadTests
         Assert.Equal(Virginia, cluster.ZoneOf("k"));
     }
 
-    /// <summary>An earlier release takes every question with the zero ballot for one about an absent key.</summary>
-    [Fact]
-    public void Reads_go_to_the_owner_while_the_peers_run_an_earlier_release()
-    {
-        var earlier = new PlantedProtocol(QuorumReadBugs.All[0] with { Plants = QuorumReadBugs.Asks(static _ => 1) });
-        using var cluster = new ThreeRegionCluster($"{NoMoves}\nread = log", earlier);
-        cluster.Do(California, Write("k", 7));
-        cluster.Advance(1);
-
-        for (var read = 0; read < 15; read++)
-        {
-            Assert.Equal([7], cluster.Do(Virginia, s_read).Value!.Value.ToArray());
-        }
-
-        Assert.Equal(0, cluster.Count(Virginia, "quorum-reads"));
-        Assert.Equal(2, cluster.Count(Virginia, "quorum-reads-failed"));
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

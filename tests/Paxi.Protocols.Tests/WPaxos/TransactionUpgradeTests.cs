@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>While a replica of 0.1.0 may vote, nothing is proposed that it would execute otherwise.</summary>
+/// <summary>A cluster without an ID proposes neither brief holds nor refusals.</summary>
 public sealed class TransactionUpgradeTests() : OwnersSpec(zones: 1)
 {
     protected override bool IsBeingUpgraded => true;

@@ -5,7 +5,6 @@ using Akka.Actor;
 using CsCheck;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Epochs.Messages;

@@ -182,7 +182,7 @@ public sealed class RepairTests
     [Fact]
     public void Garbage_fails_at_once_beside_replicas_that_never_report()
     {
-        // Their beats are those of Paxi 0.2.0, and they pass over questions.
+        // Their state machine is versioned, so they compare no refusals.
         using var files = new MachineCluster("paxos", () => new NewFiles(), third: () => new Files());
         for (var tries = 0; tries < 40 && files.Do("put a 1") == "1" && files.Cluster.Leader != new Actors.ReplicaId(3, 1); tries++)
         {
@@ -194,18 +194,6 @@ public sealed class RepairTests
         var start = files.Cluster.World.Now;
         Assert.Equal(Invalid, files.Do("garbage a", at: "3.1"));
         Assert.InRange(files.Cluster.World.Now - start, TimeSpan.Zero, TimeSpan.FromMilliseconds(100));
-    }
-
-    [Fact]
-    public void A_voter_without_beats_is_left_out_only_where_it_may_be_of_the_first_release()
-    {
-        var now = TimeSpan.Zero;
-        var watch = new MachineMonitor(new Files(), TimeSpan.Zero, 1, () => now);
-        var (first, identified) = (new Actors.Epochs.Epoch(1, [Id(1), Id(2)]), new Actors.Epochs.DeploymentIdentity(1, 2, []));
-        Assert.False(watch.NeverReports(Id(2), first));
-        now += TimeSpan.FromSeconds(3);
-        Assert.True(watch.NeverReports(Id(2), first));
-        Assert.False(watch.NeverReports(Id(2), first.ToIdentified(identified)));
     }
 
     [Theory]

@@ -38,6 +38,6 @@ internal sealed record ConflictReport(
         + $"stop {earlier.From}, move its data directory aside, and start it again.";
 
     private static string Show(EpochIdentity replica) => replica.Deployment == 0
-        ? "a cluster of release 0.1.0"
+        ? "a cluster without an ID"
         : $"cluster {DeploymentIdentity.Show(replica.Deployment)}";
 }

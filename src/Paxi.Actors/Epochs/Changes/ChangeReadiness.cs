@@ -1,4 +1,3 @@
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Roles;
@@ -8,15 +7,12 @@ namespace Paxi.Actors.Epochs.Changes;
 
 /// <summary>
 /// Takes a change through the phases before its proposal (see <see cref="MembershipChanger"/>): the new voters must
-/// catch up, the voters must support its epochs, and enough members must be reachable.
+/// catch up, and enough members must be reachable.
 /// </summary>
 internal sealed class ChangeReadiness(
-    IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, MembershipRules rules,
-    QuorumProbe probe, VoterSupport support, ExpectedVoters expected)
+    IEpochHost host, IEpochState state, MemberJournals journals, MembershipRules rules, QuorumProbe probe,
+    ExpectedVoters expected)
 {
-    /// <summary>The heartbeat intervals within which every voter must confirm that it supports a placement.</summary>
-    private const int SupportIntervals = 8;
-
     public void OnNotice(EpochNotice notice) => probe.OnNotice(notice);
 
     /// <summary>Updates the phase of the change, and asks the members whose answers are missing.</summary>
@@ -35,11 +31,7 @@ internal sealed class ChangeReadiness(
             (change.Phase, change.Since) = (new Probing(identity), host.Now);
         }
 
-        if (!IsSupported(change, out error))
-        {
-            return false;
-        }
-
+        error = null;
         if (!probe.Check(change.JointAfter(state.Current), change.Since, out var obstacle))
         {
             error = obstacle is null ? null : $"{obstacle}; {change.Unchanged}";
@@ -57,23 +49,4 @@ internal sealed class ChangeReadiness(
 
     /// <summary>Call this when the change has ended.</summary>
     public void Stop() => probe.Stop();
-
-    /// <summary>It is an error if a voter does not confirm in time that it can enter the change's epochs.</summary>
-    private bool IsSupported(RunningChange change, out string? error)
-    {
-        error = null;
-        var unconfirmed = change.Placement is null ? [] : support.AskUnconfirmed(change.Since);
-        unconfirmed = Array.FindAll(unconfirmed, voter => voter.Zone != change.Loss?.Zone);
-        if (unconfirmed.Length > 0 && host.Now - change.Since > SupportIntervals * options.BeatInterval)
-        {
-            var needs = change.Loss is null
-                ? "the first placement needs the agreement of every voter"
-                : "the removal needs the agreement of every survivor";
-            error = $"{needs}, and there is none from "
-                + $"{string.Join(", ", unconfirmed)} (down, unreachable, or of release 0.3.0 or earlier); "
-                + "start or upgrade those replicas, and try again";
-        }
-
-        return unconfirmed.Length == 0;
-    }
 }

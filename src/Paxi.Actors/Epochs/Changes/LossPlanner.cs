@@ -109,7 +109,7 @@ internal sealed class LossPlanner(
             var joint = JointEpoch(new RemoveLostZone(query.Zone, TimeSpan.Zero));
             var lines = joint.KeyQuorums(quorumsOf).Groups.Select(group => Describe(group, joint));
             lines = joint.Generation.PendingLoss is { RestoresAny: true, KeepsHeldLocks: false }
-                ? lines.Append("The upgrade from 0.4.0 is not finished, so the removal also releases the locks that "
+                ? lines.Append("`paxi upgrade finish` has never run, so the removal also releases the locks that "
                     + "the survivors know. --lock-ttl must cover them too.")
                 : lines;
             lines = joint.Generation.PendingLoss is { RestoresAny: true } loss

@@ -1,4 +1,3 @@
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Epochs.Peers;
 
 namespace Paxi.Actors.Epochs.Changes;
@@ -26,8 +25,8 @@ internal sealed class PendingRemoval
         // A later epoch proves that a majority had stored the pending one: only they could decide it.
         Release();
 
-        // Release 0.1.0 does not answer when asked for its epoch.
-        if (!epoch.IsJoint && !FirstRelease.MayVoteIn(epoch) && before?.Members.Except(epoch.Voters).Any() == true)
+        // Only a cluster with an ID confirms its epochs.
+        if (!epoch.IsJoint && epoch.Identity is not null && before?.Members.Except(epoch.Voters).Any() == true)
         {
             _epoch = epoch;
         }

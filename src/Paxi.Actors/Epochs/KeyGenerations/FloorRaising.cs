@@ -16,9 +16,9 @@ internal sealed record RaiseFloors(long Revision, long Fence) : INoSerialization
 }
 
 /// <summary>
-/// Plans the epoch that raises the floors. It changes no quorum and no stored key, so it needs no joint epoch, and
-/// release 0.4.0 applies it in the same way. Owners keep their keys (RetainedOwners.cs), but those of 0.4.0 must win
-/// phase 1 again, so a probe first checks that the quorums are reachable.
+/// Plans the epoch that raises the floors. It changes no quorum and no stored key, so it needs no joint epoch. Owners
+/// keep their keys (RetainedOwners.cs). A probe first checks that the quorums are reachable, so that a request that
+/// cannot complete is refused with a reason.
 /// </summary>
 internal sealed class FloorRaising(IEpochHost host, IEpochState state, QuorumProbe probe)
 {

@@ -1,10 +1,9 @@
 using Akka.Actor;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Roles;
 
-namespace Paxi.Actors.Compatibility;
+namespace Paxi.Actors.Epochs.Levels;
 
 /// <summary>Requests the formats of this release. The sender gets a <see cref="ChangeEnded"/>.</summary>
 internal sealed record FinishUpgrade : INoSerializationVerificationNeeded

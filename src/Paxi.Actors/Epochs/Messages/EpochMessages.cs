@@ -87,9 +87,8 @@ namespace Paxi.Actors.Epochs;
 //                                                old vote and adds a new one, by two membership changes.
 //
 // A journal that holds an epoch never adopts an epoch of another cluster, even after it has lost its vote. If two
-// clusters that share replicas reach each other, one of them stops serving (ForeignPeers.cs). Release 0.1.0 has no IDs
-// and sends no EpochIdentity. While it votes, epochs have no identity. The next epoch gets one when all voters have
-// reported a journal ID.
+// clusters that share replicas reach each other, one of them stops serving (ForeignPeers.cs). A stored epoch may have
+// no identity. The next epoch then gets one when all voters have reported a journal ID.
 //
 // [1] Lamport: Paxos Made Simple. ACM SIGACT News 32(4), 2001.
 // [2] Ongaro, Ousterhout: In Search of an Understandable Consensus Algorithm. USENIX ATC 2014.
@@ -132,12 +131,11 @@ internal sealed record EpochBeat(ReplicaId From, long Number, bool IsSynced) : I
 
 /// <summary>
 /// The sender repairs its journal, so it does not count as a complete copy until one of its beats says that it is
-/// synced. Sent before each <see cref="EpochBeat"/> where there is a <see cref="Lineup"/>. Releases 0.1.0 and 0.2.0
-/// ignore it.
+/// synced. Sent before each <see cref="EpochBeat"/> where there is a <see cref="Lineup"/>.
 /// </summary>
 internal sealed record EpochRepairing(ReplicaId From) : IWireMessage;
 
-/// <summary>Identifies the sender, together with its <see cref="EpochBeat"/>. Release 0.1.0 ignores it.</summary>
+/// <summary>Identifies the sender, together with its <see cref="EpochBeat"/>.</summary>
 /// <param name="Deployment">Its cluster ID; 0 while it knows none.</param>
 /// <param name="Journal">The ID of its journal.</param>
 internal sealed record EpochIdentity(ReplicaId From, ulong Deployment, ulong Journal) : IWireMessage

@@ -5,9 +5,9 @@ namespace Paxi.Actors.Epochs.Messages;
 
 /// <summary>
 /// The age and size of the sender's journal, by which an operator tells which of two clusters has the data. It is sent
-/// only to replicas of another cluster, just before an <see cref="EpochIdentity"/>. Release 0.2.0 skips it.
+/// only to replicas of another cluster, just before an <see cref="EpochIdentity"/>.
 /// </summary>
-/// <param name="Created">In Unix seconds; 0 for a journal created by release 0.2.0 or earlier.</param>
+/// <param name="Created">In Unix seconds; 0 for a journal that has no record of it.</param>
 /// <param name="Bytes">The size of the journal's files; 0 if the journal has none or they cannot be listed.</param>
 internal sealed record JournalSummary(ReplicaId From, long Created, long Bytes) : IWireMessage
 {

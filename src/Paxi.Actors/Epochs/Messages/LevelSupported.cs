@@ -5,7 +5,7 @@ namespace Paxi.Actors.Epochs.Messages;
 
 /// <summary>
 /// The highest format version (<see cref="Epoch.Level"/>) that the sender supports. It precedes each
-/// <see cref="EpochIdentity"/>, unless the sender already votes at that level. Releases up to 0.4.0 ignore it.
+/// <see cref="EpochIdentity"/>, unless the sender already votes at that level.
 /// </summary>
 internal sealed record LevelSupported(ReplicaId From, byte Level) : IWireMessage
 {

@@ -3,7 +3,7 @@ using Akka.Actor;
 namespace Paxi.Actors.Epochs.Messages;
 
 // These messages stay in the process. Hyperion numbers types by the length of its allowlist, so a new control message
-// would change the bytes of the released ones.
+// would change the bytes of the existing ones.
 
 /// <summary>Requests other placement rules for the same voters. The sender gets a <see cref="ChangeEnded"/>.</summary>
 internal sealed record ChangePlacement(Placement Placement) : INoSerializationVerificationNeeded;
@@ -17,6 +17,6 @@ internal sealed record PlacementRequest : INoSerializationVerificationNeeded
 /// <summary>A complete epoch. Unlike an <see cref="EpochView"/>, it includes the placement.</summary>
 internal sealed record PlacementAnswer(Epoch Epoch) : INoSerializationVerificationNeeded
 {
-    /// <summary>Whether the revision floor also applies to existing keys. Releases up to 0.5.0 omit it.</summary>
+    /// <summary>Whether the revision floor also applies to existing keys. The command of da70e9b6 reads it.</summary>
     public bool RaisesExistingKeys { get; init; }
 }

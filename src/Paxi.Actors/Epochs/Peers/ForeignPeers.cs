@@ -48,7 +48,7 @@ internal sealed class ForeignPeers
 
     /// <summary>Whether the sender's journal holds an epoch of another cluster than <paramref name="own"/>.</summary>
     /// <remarks>
-    /// <c>Deployment</c> is the cluster ID. A journal from release 0.1.0 has none, and belongs to this cluster only if
+    /// <c>Deployment</c> is the cluster ID. A journal that has none belongs to this cluster only if
     /// its epoch number is below the one in which this cluster got its ID.
     /// </remarks>
     public static bool IsForeign(EpochIdentity identity, DeploymentIdentity? own) =>

@@ -29,7 +29,7 @@ internal sealed class LocalJournal(IEpochHost host, IEpochState state, IJournalS
         {
             Id = supported.NewId(random);
 
-            // A journal of release 0.1.0 gets its ID now, but its age is unknown.
+            // An existing journal without an ID gets one now, but its age is unknown.
             _created = state.IsNew ? Math.Max(0, host.WallClock.ToUnixTimeSeconds()) : 0;
             host.Persist([EpochJournal.Named(Id), EpochJournal.Created(_created)], IdStored.Instance);
         }

@@ -89,7 +89,7 @@ internal sealed class MemberJournals(
     /// <param name="since">The first epoch that has the ID.</param>
     public DeploymentIdentity NewCluster(long since, IReadOnlyList<ReplicaId> members)
     {
-        // A cluster that gets its ID later was created by release 0.1.0, and may still be rolled back.
+        // A cluster that gets its ID later already has a log, so its voters must agree on each level.
         var features = since == 1 ? BootstrapFeatures.CommonTo(members.Select(JournalOf)) : default;
         return WithJournals(new DeploymentIdentity(features.NewId(random), since, []), members);
     }
@@ -124,7 +124,7 @@ internal sealed class MemberJournals(
             return extended.Journals.Count > cluster.Journals.Count ? epoch.ToIdentified(extended) : null;
         }
 
-        // A cluster of release 0.1.0 gets its ID when every voter has reported a journal with which it takes part.
+        // A cluster without an ID gets one when every voter has reported a journal with which it takes part.
         // An empty journal does not count, because it may have replaced a lost one.
         return epoch.Voters.All(voter => voter == state.Self || (JournalOf(voter) != 0 && _reports[voter].TakesPart))
             ? epoch.ToIdentified(NewCluster(epoch.Number + 1, epoch.Voters))

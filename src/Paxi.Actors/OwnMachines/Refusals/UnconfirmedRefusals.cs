@@ -98,7 +98,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     {
         foreach (var peer in Diverged is null ? context.Members : [])
         {
-            if (peer == context.Self || monitor.NeverReports(peer, context.Epoch))
+            if (peer == context.Self || monitor.NeverReports(peer))
             {
                 continue;
             }
@@ -198,7 +198,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         }
 
         var unreported = voters.Where(voter => voter != context.Self && !open.Reports.ContainsKey(voter)).ToList();
-        var awaited = unreported.Where(voter => !monitor.NeverReports(voter, context.Epoch)).Select(StateOf).ToList();
+        var awaited = unreported.Where(voter => !monitor.NeverReports(voter)).Select(StateOf).ToList();
 
         // This is about the commands that no replica is known to have executed. A quorum that is not a majority keeps
         // the log going, so it suffices here too.
@@ -225,8 +225,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
             return false;
         }
 
-        var silent = unreported
-            .FindAll(voter => !monitor.NeverReports(voter, context.Epoch) && StateOf(voter).MayBeCopied);
+        var silent = unreported.FindAll(voter => !monitor.NeverReports(voter) && StateOf(voter).MayBeCopied);
         if (executors.Length + WithSnapshotRecipients(silent).Union(withoutRecord).Count() >= half
             && (executors.Length > 0 || !enoughRefused))
         {

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.Compatibility;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Shared;
 

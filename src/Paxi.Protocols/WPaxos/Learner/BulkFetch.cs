@@ -218,7 +218,7 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
         /// <summary>The time of the last answer, or of the oldest request in flight if that is later.</summary>
         public TimeSpan WaitsSince { get; set; }
 
-        /// <summary>Whether the last request has timed out. Releases up to 0.4.0 never answer.</summary>
+        /// <summary>Whether the last request has timed out.</summary>
         public bool IsSilent { get; set; }
 
         public void Add(Place place)

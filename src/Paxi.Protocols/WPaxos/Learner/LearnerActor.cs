@@ -105,7 +105,7 @@ internal sealed class LearnerActor : RoleActor
             _idle, _catchUp, _backups, clock, Context.GetLogger());
         _executor = new InOrderExecutor(context, _table, _states, _catchUp, Self);
         _reads = new LearnerReads(context, _table, states, _ties, Self);
-        _reader = new StateReader(context, _table, states, _ties, _states.Executor, _retained);
+        _reader = new StateReader(context, _table, states, _ties, _states.Executor);
         _readiness = new LearnerReadiness(context, _table, _changes, fetch, bulk, _comparer, recovered)
         {
             // All voters begin an epoch together. If they had to catch up again, none of them would serve watches. So a

@@ -54,8 +54,6 @@ internal sealed class ObjectResults
         }
     }
 
-    public void ExpireAll(ObjectKey key) => Expire(key, new ResultMark { CoversAll = true });
-
     private void RunExpiry()
     {
         if (Expiry.Run() is > 0 and var bytes)

@@ -8,8 +8,7 @@ namespace Paxi.Protocols.WPaxos.Learner;
 
 /// <summary>Serializes the states of objects for peers that lack them, and for transactions.</summary>
 internal sealed class StateReader(
-    ReplicaContext context, LearnerTable table, ObjectStates states, Ties ties, SlotExecutor executor,
-    ObjectResults results)
+    ReplicaContext context, LearnerTable table, ObjectStates states, Ties ties, SlotExecutor executor)
 {
     /// <summary>An answer ends with the state that takes it past this size.</summary>
     private const int MaxAnswerBytes = 4 << 20;
@@ -69,14 +68,6 @@ internal sealed class StateReader(
     {
         var writer = new WireWriter();
         WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
-        if (writer.Length > WPaxosWire.MaxPartBytes)
-        {
-            // Releases up to 0.7.0 cannot join a split state. It may fit without the results that are kept for retries.
-            results.ExpireAll(key);
-            writer.Clear();
-            WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
-        }
-
         return writer.WrittenMemory;
     }
 

@@ -40,8 +40,7 @@ namespace Paxi.Protocols.WPaxos.Messages;
 // quorums. A new process may join under the ID of a removed holder, and its promise says nothing about that holder. So
 // a leaving replica uses no lease, and a replica catches up for at least D before it gets a vote.
 //
-// Releases up to 0.3.0 lack rule 4, and would cause stale reads. Leases therefore exist only in epochs with a
-// placement, which those releases cannot enter.
+// Leases exist only in epochs with a placement. In other epochs, da70e9b6 neither grants nor honors them.
 
 /// <summary>Router → acceptor: extend my lease, and report the objects that I have lost.</summary>
 /// <param name="Start">As in <see cref="Accepts"/>.</param>

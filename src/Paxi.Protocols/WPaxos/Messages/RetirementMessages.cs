@@ -50,7 +50,7 @@ namespace Paxi.Protocols.WPaxos.Messages;
 // Another 16,384 sessions must be retired before an accepted session is evicted. The lowest accepted ID advances by at
 // most 8,192 sessions in twelve times sessions.result-retention, so an eviction takes at least six minutes by default.
 // A client can still get an unknown outcome if it has overdue commands for that long, or if that setting is 25 s or
-// less. Clients up to release 0.6.0 do not repeat the opening, so they can get one after a long silence.
+// less.
 //
 // A large sweep can make all clients of a similar age replace their sessions at once. A key then has two records for
 // each of them until the next trim, which halves its limit of 1,024. A key that has exceeded that limit is never

@@ -10,10 +10,10 @@ internal static partial class WPaxosWire
     /// <summary>A cached encoding uses memory for as long as the vote exists, so larger proposals get none.</summary>
     private const int MaxCachedBytes = 1024;
 
-    /// <summary>Precedes a proposal's stamp. Releases up to 0.6.0 refuse it as an unknown kind of share.</summary>
+    /// <summary>Precedes a proposal's stamp. It differs from every kind of share.</summary>
     private const byte StampTag = 6;
 
-    /// <summary>Precedes a share with changes. Releases up to 0.8.0 refuse it in the same way.</summary>
+    /// <summary>Precedes a share with changes. It differs from every kind of share too.</summary>
     private const byte ChangesTag = 7;
 
     private delegate T ItemReader<out T>(ref WireReader reader);

@@ -117,7 +117,7 @@ internal static class SweepJournal
             [.. logs.SelectMany(Erase), .. JournalLogs.Erased(store, swept, logs.Select(static log => log.Key))];
         if (parts.Count > 1)
         {
-            // Only a driver of release 0.4.0 makes several parts.
+            // Only a sweep that was stored at level 0 can have several parts.
             return [.. writes, JournalWrite.Delete(ListTable, parts[0].Key)];
         }
 

@@ -110,6 +110,6 @@ internal sealed record WPaxosOptions : ProtocolOptions
     /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     public static WPaxosOptions Create(Config paxi) => new(paxi);
 
-    /// <summary>Releases up to 0.3.0 do not honor leases, and cannot enter an epoch with a placement.</summary>
+    /// <summary>Leases need a placement (LeaseMessages.cs).</summary>
     internal bool HasLeasesIn(Epoch epoch) => epoch.HasPlacement && LeaseDuration > TimeSpan.Zero;
 }

@@ -8,7 +8,7 @@ namespace Paxi.Protocols.WPaxos.Sweeps;
 /// <summary>Decides which voters a sweep needs.</summary>
 internal static class SweepQuorums
 {
-    /// <summary>From this level on, every voter can apply sweeps that it has missed. Release 0.4.0 cannot.</summary>
+    /// <summary>From this level on, every voter can apply sweeps that it has missed.</summary>
     private const int AbsenceLevel = 5;
 
     public static bool AllowsAbsence(Epoch epoch) => epoch.Level >= AbsenceLevel;

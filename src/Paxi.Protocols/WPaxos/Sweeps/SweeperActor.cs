@@ -277,7 +277,7 @@ internal sealed class SweeperActor : RoleActor
     /// <summary>The learner repeats its request at long intervals, so this needs no backoff.</summary>
     private void OnIdleSessions(RetireSessions idle)
     {
-        // Until the upgrade from 0.4.0 is finished, an epoch does not store the ID of its sweep.
+        // At level 0, an epoch does not store the ID of its sweep.
         if (!SweepQuorums.AllowsAbsence(_context.Epoch))
         {
             return;
@@ -359,8 +359,8 @@ internal sealed class SweeperActor : RoleActor
             voter.Next.SweptEpoch, absent.IsEmpty ? "" : $", without {_context.Quorums.Show(absent)}");
         _context.Observer.Sweeps(_context.Self, voter.Next.SweptEpoch, keys);
 
-        // The epoch format of release 0.4.0 stores a generation only with a placement. The default placement has the
-        // configured quorums.
+        // At level 0, an epoch stores a generation only with a placement. The default placement has the configured
+        // quorums.
         End(voter, voter.Next, _context.Epoch.Placement
             ?? new Placement(_options.ZoneFaults, _options.NodeFaults < 0 ? null : _options.NodeFaults, []));
     }

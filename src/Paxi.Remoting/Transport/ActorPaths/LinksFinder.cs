@@ -4,9 +4,9 @@ using Paxi.Actors.Configuration;
 namespace Paxi.Remoting.Transport.ActorPaths;
 
 /// <summary>
-/// Finds a peer's links actor. A <c>paxi</c> node, and every replica of release 0.1.0, has it at <c>/user/links</c>. An
-/// embedded replica has it at <c>/user/paxi/links</c>, and the application may use the other name. A peer may restart
-/// with another release, so the lookup is repeated while there is something to send. Thread-safe.
+/// Finds a peer's links actor. A <c>paxi</c> node has it at <c>/user/links</c>. An embedded replica has it at
+/// <c>/user/paxi/links</c>, and the application may use the other name. A peer may restart as the other kind, so the
+/// lookup is repeated while there is something to send. Thread-safe.
 /// </summary>
 internal sealed class LinksFinder(ExtendedActorSystem system, Address address)
 {

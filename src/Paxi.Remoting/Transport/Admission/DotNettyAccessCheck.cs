@@ -36,7 +36,7 @@ internal static class DotNettyAccessCheck
             var answers = await Task.WhenAll(
                 peers.Select(peer => HasUsersAsync(own, peer, settings.Tls, Timeout, cluster))).ConfigureAwait(false);
 
-            // The denial of an earlier release may come from another cluster at a reassigned address.
+            // A single denial may come from another cluster at a reassigned address.
             if (answers.Count(static answer => answer == true) > answers.Count(static answer => answer == false))
             {
                 var peer = peers[Array.IndexOf(answers, true)];

@@ -9,8 +9,8 @@ namespace Paxi.Remoting.Transport.Connections;
 
 /// <summary>
 /// Finds out whether the replica at the other end of one connection has users, and whether the two may work together.
-/// Releases up to 0.4.0 and Akka's transport do not say so in their handshake. They are asked on a second connection,
-/// with a token that belongs to no user, which every release denies if and only if it has users. Thread-safe.
+/// Akka's transport does not say so in its handshake. Such a peer is asked on a second connection, with a token that
+/// belongs to no user, which a replica denies if and only if it has users. Thread-safe.
 /// </summary>
 /// <param name="hasCredentials">Whether this replica has a token or a certificate.</param>
 /// <param name="probe">Sends the peer a handshake with that token; returns null without an answer.</param>
@@ -96,7 +96,7 @@ internal sealed class PeerAccessCheck(
         else if (_finding == Finding.Unanswered && !isAllowed)
         {
             warnings.Warn($"the replica at {_place} is ignored until it shows that it has users. Check that this "
-                + "replica can connect to that address, or upgrade it");
+                + "replica can connect to that address");
         }
 
         return isAllowed;
@@ -107,7 +107,7 @@ internal sealed class PeerAccessCheck(
         if (_finding == Finding.Unanswered)
         {
             warnings.Warn($"this replica gives every caller full access, and cannot connect to {_place} to check "
-                + "whether the cluster has users. Allow that connection, or upgrade that replica");
+                + "whether the cluster has users. Allow that connection");
         }
 
         if (_finding is Finding.Probing or Finding.Unanswered)

@@ -6,7 +6,7 @@ namespace Paxi.Remoting.Transport.Framing;
 
 /// <summary>
 /// What one end of a connection says about itself. It is appended to Akka's handshake, and to a heartbeat when it
-/// changes. Akka and releases up to 0.2.0 ignore the additional field.
+/// changes. Akka ignores the additional field.
 /// <code>
 /// frame := 2 instruction, 15 info { 1 cluster, 2 addresses, 3 is client, 4 dialled, 5 is probe, 6 access age,
 ///                                    7 access hash, 8 is other cluster }
@@ -25,7 +25,7 @@ internal sealed record PeerInfo(ulong Cluster, ulong Addresses, bool IsClient)
     /// <summary>Whether the sender wants only the answer to its handshake.</summary>
     public bool IsProbe { get; init; }
 
-    /// <summary>For how many milliseconds the sender has had users; 0 if it has none, null up to 0.4.0.</summary>
+    /// <summary>For how many milliseconds the sender has had users; 0 if it has none, null if it omits this.</summary>
     public ulong? AccessAge { get; init; }
 
     /// <summary>The secret hash of the sender's access rules; 0 unless both ends are replicas.</summary>

@@ -100,7 +100,7 @@ public sealed class BackupScenarioTests : BackupScenario
         Transfer("2");
 
         Assert.Equal(omission == Omission.None ? "a=2 b=2" : "a=2 b=old4", Finish(backup));
-        Assert.Equal(2, backup.Attempts);
+        Assert.Equal(1, backup.Attempts);
     }
 
     [Theory]

@@ -24,7 +24,7 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
     /// <summary>The timeout that the replicas are told.</summary>
     public TimeSpan Timeout { get; init; }
 
-    /// <summary>If not, the replicas answer like release 0.7.0, so the second attempt makes no cut.</summary>
+    /// <summary>If not, the backup begins as it continues after its last failed cut.</summary>
     public bool CanCut { get; init; } = true;
 
     public bool RequiresInstant { get; init; }
@@ -61,6 +61,7 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
 
     private void Start(TransactionalBackup backup, Action? ended)
     {
+        backup.WhyNoInstant = CanCut ? null : "the test allows no cut";
         var rounds = backup.Rounds().Where(static round => round.Calls.Length > 0).GetEnumerator();
         Continue();
 
@@ -172,7 +173,7 @@ internal sealed class SimulatedBackup(SimulatedCluster cluster, ReplicaId[] repl
     private BackupAnswer Distort(BackupAnswer answer, BackupStep step, bool isFirst)
     {
         var records = KeyImage.ReadAll(answer.Records).Take(RecordsInAnswer);
-        answer = answer with { Records = Encode(records), Proposers = CanCut ? answer.Proposers : null };
+        answer = answer with { Records = Encode(records) };
         return omission switch
         {
             Omission.Quorum => answer with { IsQuorum = step == BackupStep.Mark || answer.Awaited is [] },

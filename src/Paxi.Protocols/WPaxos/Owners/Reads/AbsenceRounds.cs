@@ -27,12 +27,6 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
     private readonly RoundBatcher<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
     private readonly int _self = router.Quorums.IndexOf(router.Self);
 
-    /// <summary>The members that have ever answered. Releases up to 0.3.0 ignore the zero ballot.</summary>
-    private VoteSet _answering;
-
-    /// <summary>An unanswered round without reads. While it exists, too few members can confirm an absence.</summary>
-    private ReadRound? _probe;
-
     /// <summary>Whether the local acceptor has a row for each object written before the last epoch.</summary>
     public bool KnowsOlderObjects { get; set; }
 
@@ -42,13 +36,13 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
     /// <param name="key">An object for which this replica has seen no ballot.</param>
     public bool TryAdd(ObjectKey key, OwnedRequest request)
     {
-        if (_self < 0 || owners.Table.Find(key) is not null || (_probe is not null && _probe.Voters.HasQuorums))
+        if (_self < 0 || owners.Table.Find(key) is not null)
         {
             return false;
         }
 
         owners.Waiting += request.Batch.Count;
-        _reads.Add(key, (PlaceOf(key), request));
+        _reads.Add(key, (new Place(key, Ballot: default, 1), request));
         return true;
     }
 
@@ -69,7 +63,6 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
             return null;
         }
 
-        _answering = _answering.Union(round.Answered);
         Retransmissions.OnAnswer(confirmed.From, round);
         foreach (var refused in confirmed.Refused)
         {
@@ -87,51 +80,22 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
         }
 
         _rounds.End(round);
-        _probe = round == _probe ? null : _probe;
         return round;
     }
 
-    /// <summary>Retransmits to all members, or falls back to phase 1 if too many may run 0.3.0 or earlier.</summary>
+    /// <summary>Drops the overdue rounds, and retransmits the others to all members.</summary>
     public void Retransmit()
     {
-        var now = router.Now;
-
-        // An epoch with a placement has no such member. Without a placement, all objects have the same voters.
-        var voters = router.VotersOf(default);
-        var needsOwners = router.Replica.Epoch.Placement is null && voters.HasQuorums
-            && !IsQuorum(voters, _answering.Except(router.Neighbours.Suspected));
-        foreach (var round in _rounds.GiveUp(round => round != _probe
-            && (needsOwners ? now - round.Began >= router.Options.RetransmitInterval : round.IsOverdue(router))))
+        foreach (var round in _rounds.GiveUp(round => round.IsOverdue(router)))
         {
-            if (needsOwners)
-            {
-                _probe ??= StartProbe();
-                for (var index = 0; index < round.Places.Count; index++)
-                {
-                    SendToOwner(round, index);
-                }
-            }
-            else
-            {
-                round.Drop(router);
-            }
+            round.Drop(router);
         }
 
         Retransmissions.AskAgain();
     }
 
-    private static Place PlaceOf(ObjectKey key) => new(key, default, 1);
-
     private bool IsQuorum(KeyVoters voters, VoteSet members) => voters.Quorums.IsPhase1Quorum(members)
         || (KnowsOlderObjects && members.Contains(_self) && voters.Quorums.IsPhase2Quorum(members));
-
-    private ReadRound StartProbe()
-    {
-        var probe = new ReadRound([PlaceOf(default)], [null], router, owners) { Voters = router.VotersOf(default) };
-        _rounds.Add(probe);
-        _rounds.Ask(probe);
-        return probe;
-    }
 
     private void SendToOwner(ReadRound round, int index)
     {

@@ -29,9 +29,6 @@ namespace Paxi.Protocols.WPaxos.Owners.Reads;
 // Epochs. A round ends with its epoch, and each phase-1 quorum of a later epoch has a member that has copied the older
 // votes (SyncMessages.cs). After a sweep, a key's new log may be shorter than s. But each quorum of the old epoch has a
 // member that has frozen the key or has left that epoch, so a reader that has missed the sweep gets no quorum.
-//
-// Releases 0.4.0 and 0.5.0 refuse this question for every object that they know. Earlier ones ignore it, and so are
-// never counted on. It therefore needs no feature level.
 
 /// <summary>Answers reads from the local learner if that is faster than asking the owner.</summary>
 /// <param name="route">Routes a read that needs the owner after all.</param>
@@ -45,7 +42,7 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
     /// <summary>The last round without reads, which measures the distances for a replica that only reads.</summary>
     private (long Round, TimeSpan SentAt)? _probe;
 
-    /// <summary>The members that have ever answered a probe. Releases up to 0.3.0 never do.</summary>
+    /// <summary>The members that have ever answered a probe. The distance of the others is unknown.</summary>
     private VoteSet _answering;
 
     /// <summary>The number of requests that went to the owner after an attempt.</summary>

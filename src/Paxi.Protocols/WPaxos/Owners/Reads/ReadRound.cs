@@ -21,7 +21,7 @@ internal sealed class ReadRound : Round
     private readonly OwnerPool _owners;
 
     /// <param name="requests">The read for each place. Each counts as waiting until <see cref="Take"/>.</param>
-    public ReadRound(Place[] places, OwnedRequest?[] requests, RouterContext router, OwnerPool owners)
+    private ReadRound(Place[] places, OwnedRequest?[] requests, RouterContext router, OwnerPool owners)
         : this(new Confirm(router.Self, router.Start, router.NextRound(), places), requests, owners) =>
         Began = SentAt = router.Now;
 

@@ -1,4 +1,3 @@
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Quorums;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Owners.RouterState;
@@ -15,9 +14,7 @@ internal sealed class AnnouncementChecksums(RouterContext router)
 
     public void Send(VoteSet members)
     {
-        // Release 0.1.0 would count this message as an error.
-        if (FirstRelease.MayVoteIn(router.Replica.Epoch)
-            || router.Quorums.IndexOf(router.Self) is not (>= 0 and var self))
+        if (router.Quorums.IndexOf(router.Self) is not (>= 0 and var self))
         {
             return;
         }

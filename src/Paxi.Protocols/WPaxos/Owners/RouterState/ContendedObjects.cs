@@ -32,7 +32,7 @@ namespace Paxi.Protocols.WPaxos.Owners.RouterState;
 // argument does not cover a replica that needs more than MaxClaims claims, or one whose link to W is cut.
 //
 // A much faster replica may replace W. Its priority is higher, so that happens at most once for each replica. Claims
-// affect only where a transaction runs, and never what is decided. Releases up to 0.7.0 ignore them, and still steal.
+// affect only where a transaction runs, and never what is decided.
 
 /// <summary>The objects for which transactions compete, and the replicas that claim those transactions.</summary>
 internal sealed class ContendedObjects(RouterContext router)

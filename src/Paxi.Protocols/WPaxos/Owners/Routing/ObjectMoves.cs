@@ -177,7 +177,7 @@ internal sealed class ObjectMoves(
 
     /// <summary>
     /// Begins or continues to wait for another zone to take the object. Returns false once that has taken too long.
-    /// The substitute may be unable to, because releases up to 0.6.0 do not report every cut link.
+    /// The substitute may be unable to, because one of its links may be cut before it has reported that.
     /// </summary>
     public bool TryAwaitSubstitute(ObjectKey key)
     {

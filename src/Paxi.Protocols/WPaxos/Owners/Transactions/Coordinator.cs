@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Compatibility;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos.Messages;
@@ -85,8 +84,8 @@ internal sealed class Coordinator(
 
     public long Failed { get; private set; }
 
-    /// <summary>Release 0.1.0 knows neither brief holds nor refusals, and never runs with a cluster ID.</summary>
-    private bool HasClusterId => !FirstRelease.MayVoteIn(router.Replica.Epoch);
+    /// <summary>The log of a cluster without an ID has neither brief holds nor refusals.</summary>
+    private bool HasClusterId => router.Replica.Epoch.Identity is not null;
 
     /// <summary>Returns false if the message is not about a transaction.</summary>
     public bool Receive(object message)

@@ -57,8 +57,7 @@ internal sealed class TransactionShares(TransactionId id, Batch command, Place[]
         {
             var brief = new Share(ShareKind.Hold, id, [_template.Primary, places[index]], Batch.NoOp,
                 after.Span.SequenceEqual(before.Span) ? [] : [after]);
-            var room = MaxShareBytes - _nameBytes - brief.Size;
-            if (room >= before.Length || (room >= 0 && !FitsWithWholeStates()))
+            if (_nameBytes + brief.Size <= MaxShareBytes)
             {
                 return brief;
             }
@@ -66,13 +65,6 @@ internal sealed class TransactionShares(TransactionId id, Batch command, Place[]
 
         return WithoutOwnState(index, ShareKind.Hold, command);
     }
-
-    /// <summary>
-    /// Whether a hold with the command lets each held object be copied in one message, as releases up to 0.7.0 need.
-    /// They refuse all other transactions, in which many such holds would multiply the traffic.
-    /// </summary>
-    private bool FitsWithWholeStates() => _template.Size + command.Payload.Length + _nameBytes
-        + known.States.Sum(static state => state.Before.Length - state.Input.Length) <= MaxShareBytes;
 
     private Share WithoutOwnState(int own, ShareKind kind, Batch carried) =>
         _template with
