@@ -5,7 +5,7 @@ export interface State {
     algorithm: string;
     leaderless: boolean;
     faults: boolean;
-    /** The region of each zone from zone 1 on, with `paxi up --regions`. Missing from release 0.2.0. */
+    /** The region of each zone from zone 1 on, with `paxi up --regions`. */
     regions?: string[];
     /** Missing until every replica has had time to report. */
     verdict?: {

@@ -23,7 +23,7 @@ namespace Paxi.Node.UnversionedApi;
 internal sealed record FloorsStatus(
     long Epoch, long Revision, long Fence, long Configured, bool CanRaise, PlacementDocument? Placement)
 {
-    /// <inheritdoc cref="PlacementAnswer.RaisesExistingKeys"/>
+    /// <summary>Always true. The command of da70e9b6 refuses <c>bump-revision</c> without it.</summary>
     public bool RaisesExistingKeys { get; init; }
 
     /// <summary>The voters of the epoch, including the old ones of a joint epoch.</summary>

@@ -157,7 +157,8 @@ internal static class QuotaSubcommand
         table.Print(context);
         if (ReplicaQuota.Fullest(status) is { } fullest)
         {
-            context.Out.WriteLine(StoreQuota.DescribeUsage(fullest.Id, fullest.Used, fullest.Live, fullest.OldVersions));
+            context.Out.WriteLine(
+                StoreQuota.DescribeUsage(fullest.Id, fullest.Used, fullest.Live, fullest.OldVersions));
         }
 
         return ExitStatus.Good;
