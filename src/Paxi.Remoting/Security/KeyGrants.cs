@@ -11,6 +11,9 @@ internal readonly record struct KeyGrant(KeyRange Range, Rights Rights);
 /// <summary>The keys that a user may read and write, in addition to its permissions for all keys.</summary>
 internal sealed class KeyGrants(IReadOnlyList<KeyGrant> grants)
 {
+    /// <summary>The permissions that can be limited to some keys.</summary>
+    public const Rights Grantable = Rights.Read | Rights.Write;
+
     public static KeyGrants None { get; } = new([]);
 
     public RangeSet Readable { get; } = With(grants, Rights.Read);
