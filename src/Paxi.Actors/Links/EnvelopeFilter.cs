@@ -17,13 +17,14 @@ namespace Paxi.Actors.Links;
 /// <item>The sender is the peer itself, and not a second process with its ID (<see cref="PeerLocator"/>).</item>
 /// <item>The sender is a known replica of this cluster.</item>
 /// <item>It has the same settings and voters.</item>
+/// <item>It runs a supported release (<see cref="PeerRelease"/>).</item>
 /// <item>Its journal is not an old copy, and its log has not diverged (<see cref="StampExchange"/>).</item>
 /// </list>
 /// </summary>
-/// <param name="locator">Null in the simulator, as is <paramref name="unrelated"/>.</param>
+/// <param name="locator">Null in the simulator, as are the next two parameters.</param>
 internal sealed class EnvelopeFilter(
     LocalReplica local, PeerLinks peers, LinkCounters counters, EnvelopeSender outgoing, StampExchange stamps,
-    PeerLocator? locator, UnrelatedClusters? unrelated, ActorSystem system, ILoggingAdapter log)
+    PeerLocator? locator, ReleaseCheck? releases, UnrelatedClusters? unrelated, ActorSystem system, ILoggingAdapter log)
 {
     public bool Accepts(Envelope envelope, IActorRef sender)
     {
@@ -48,6 +49,12 @@ internal sealed class EnvelopeFilter(
                 ReportMismatch(envelope, identity);
             }
 
+            return false;
+        }
+
+        if (releases is not null && !link.Release.IsAccepted)
+        {
+            counters.Missed += envelope.Messages.Count;
             return false;
         }
 
@@ -89,12 +96,17 @@ internal sealed class EnvelopeFilter(
     {
         // Most envelopes have neither a sender nor a stamp, and say nothing about addresses. Every replica names itself
         // with a stamp, so nothing shows which process has sent a stamp without a sender.
+        var link = peers.Find(envelope.From);
         if (sender is null)
         {
+            if (link is not null)
+            {
+                releases?.OnUnnamedEnvelope(link);
+            }
+
             return envelope.Stamp.IsEmpty;
         }
 
-        var link = peers.Find(envelope.From);
         var stamp = envelope.Stamp.IsEmpty ? null : EnvelopeStamp.TryRead(envelope.Stamp);
         if (link is null && IsFromFormerCluster(envelope, stamp))
         {
@@ -107,6 +119,12 @@ internal sealed class EnvelopeFilter(
         {
             // A new replica introduces itself.
             peers.Add(envelope.From);
+            link = peers.Find(envelope.From);
+        }
+
+        if (passes && link is not null && stamp is not null)
+        {
+            releases?.OnStamp(link, stamp, sender);
         }
 
         // A replica without a cluster asks for the epoch at once, because a request to create one may be imminent.

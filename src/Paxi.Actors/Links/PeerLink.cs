@@ -39,6 +39,8 @@ internal sealed class PeerLink
 
     public LinkBacklog Backlog { get; }
 
+    public PeerRelease Release { get; } = new();
+
     /// <summary>The last fingerprint of the peer that did not match; null if there was none.</summary>
     public SettingsMismatch? Mismatch { get; set; }
 
@@ -53,7 +55,7 @@ internal sealed class PeerLink
     /// <summary>The number of messages that have left the queue, including dropped ones.</summary>
     public long Sent { get; private set; }
 
-    /// <summary>The number of messages that were dropped by a fault, or because the link was full.</summary>
+    /// <summary>The number of messages dropped by a fault, for a full link or for a refused peer.</summary>
     public long Dropped { get; set; }
 
     /// <summary>Counts the bytes of the envelopes that were sent or still wait in the transport.</summary>

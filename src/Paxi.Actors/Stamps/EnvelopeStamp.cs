@@ -60,6 +60,12 @@ internal readonly record struct StampedHash(string Log, HashKind Kind, LogHash H
 internal sealed record EnvelopeStamp(
     ulong Cluster, StampFlags Flags, JournalLineage Lineage, JournalPosition? Seen, IReadOnlyList<StampedHash> Hashes)
 {
+    /// <summary>
+    /// The <see cref="Release"/> of this build. Each release raises it by one. It is not taken from the version, which
+    /// a build may set to anything.
+    /// </summary>
+    public const int OwnRelease = 9;
+
     private const int MinHashBytes = 12;
 
     /// <summary>
@@ -76,6 +82,9 @@ internal sealed record EnvelopeStamp(
 
     /// <summary>Whether the sender owns no key, for health checks.</summary>
     public bool OwnsNoKeys { get; init; }
+
+    /// <summary>The serial number of the sender's release. da70e9b6 neither sends nor reads it.</summary>
+    public int? Release { get; init; }
 
     /// <summary>
     /// Whether the receiver only answers, and records nothing. That is the first step of a move to another address
@@ -112,8 +121,9 @@ internal sealed record EnvelopeStamp(
             writer.UInt64(hash.Value);
         }
 
-        // An empty list is omitted only if nothing follows it.
-        var writesSettings = Settings.Count > 0 || OwnsNoKeys;
+        // An optional field is omitted only if nothing follows it.
+        var writesOwnership = OwnsNoKeys || Release is not null;
+        var writesSettings = Settings.Count > 0 || writesOwnership;
         var writesTags = Tags.Count > 0 || writesSettings;
         if (Addresses.Count > 0 || writesTags)
         {
@@ -139,9 +149,14 @@ internal sealed record EnvelopeStamp(
             }
         }
 
-        if (OwnsNoKeys)
+        if (writesOwnership)
         {
             writer.Bool(OwnsNoKeys);
+        }
+
+        if (Release is { } release)
+        {
+            writer.VarInt(release);
         }
 
         return writer.WrittenMemory;
@@ -191,6 +206,7 @@ internal sealed record EnvelopeStamp(
             Tags = tags,
             Settings = settings,
             OwnsNoKeys = !reader.End && reader.Bool(),
+            Release = reader.End ? null : int.CreateSaturating(reader.VarInt()),
         };
     }
 }
