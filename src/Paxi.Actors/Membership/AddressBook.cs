@@ -32,21 +32,15 @@ internal sealed class AddressBook
 
         // An application selects its protocol in code, whatever the setting says.
         var shared = SharedSettings.Of(settings, protocol.Settings.Name);
-        var written = SharedSettings.KeysIn(settings.Written, protocol.Settings.Name);
         _current = new ClusterInfo(
             self, founder, 0, null, [.. _replicas.Values],
             settings.Algorithm == protocol.Name ? shared : shared.SetItem("algorithm", protocol.Name))
         {
-            // A node that inherits has put its own sources into the configuration that it received.
-            Sources = settings.InheritsSettings
-                ? received?.Sources
-                : SettingSources.None.WithOwn(written.Concat(shared.Keys)),
+            // A node that inherits has put its own list into the configuration that it received.
+            InheritedKeys = settings.InheritsSettings ? received?.InheritedKeys ?? [] : [],
             InitialVoters = received?.InitialVoters,
         };
     }
-
-    /// <summary>Returns the shared keys that were deleted from the node's file since its start. Thread-safe.</summary>
-    public Func<IEnumerable<string>> FindDeletedKeys { get; set; } = static () => [];
 
     /// <summary>The configured addresses, and then the saved ones that differ, which take precedence.</summary>
     public ImmutableArray<ReplicaAddress> Initial { get; }
@@ -56,16 +50,8 @@ internal sealed class AddressBook
     /// <summary>Null until the actor starts. They are no part of <see cref="Current"/>, which is saved.</summary>
     public IdClaims? IdClaims { get; set; }
 
-    /// <summary>What other nodes are told. They need not restart after this one to drop a deleted setting.</summary>
-    public ClusterInfo Describe()
-    {
-        var current = _current;
-        return current with
-        {
-            Sources = current.Sources?.WithOwn(current.Sources.Own.Except(FindDeletedKeys())),
-            IdClaims = IdClaims?.Recent,
-        };
-    }
+    /// <summary>What other nodes are told.</summary>
+    public ClusterInfo Describe() => _current with { IdClaims = IdClaims?.Recent };
 
     /// <summary>The known addresses of the voters of an epoch.</summary>
     public IEnumerable<Address> AddressesOf(Epoch epoch) =>

@@ -2,7 +2,6 @@ using System.Globalization;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Replicas;
 using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Remoting.Configuration;
@@ -41,22 +40,6 @@ internal sealed class VoterSettings(IReadOnlyList<ClusterInfo> reports)
     }
 
     public SettingValues[] FindDifferences() => [.. Keys.Select(ValuesOf).Where(static one => one.Values.Count > 1)];
-
-    /// <summary>The settings that all voters use, but no file has. Empty unless all report their sources.</summary>
-    public SettingValues[] FindWithoutFile(IEnumerable<ReplicaId> voters)
-    {
-        var reporting = reports.Where(static report => report.Sources is not null).ToList();
-        if (Newest is null || voters.Except(reporting.Select(static report => report.From)).Any())
-        {
-            return [];
-        }
-
-        // These stay as they are, with or without a file.
-        var permanent = AgreedSettings.Of(Newest.Algorithm, Newest.Section).Durable
-            .Select(static setting => setting.Key).Append("algorithm");
-        var written = reporting.SelectMany(static report => report.Sources!.Own);
-        return [.. Keys.Except(permanent).Except(written).Select(ValuesOf).Where(static one => one.Values.Count == 1)];
-    }
 
     private static PaxiSettings? Parse(ClusterInfo? report)
     {

@@ -13,7 +13,7 @@ namespace Paxi.Node.Hosting;
 // only the addresses that it was not given. With a journal in memory or a custom PaxiOptions.Store, nothing is stored,
 // and the addresses are learned again after each restart.
 
-/// <summary>Completes a server's settings with those of the cluster that its plan describes.</summary>
+/// <summary>Starts a server in the cluster that its plan describes, with the settings that it inherits.</summary>
 /// <param name="own">The settings that are specific to this machine.</param>
 internal sealed class InheritingStart(StartRequest request, MachineSettings own, NodeConsole output)
 {
@@ -25,8 +25,7 @@ internal sealed class InheritingStart(StartRequest request, MachineSettings own,
     public async Task<Deployment> RunAsync(
         StartPlan plan, ImmutableArray<Contact> contacts, CancellationToken cancellation)
     {
-        var offer = new SettingsInheritance(own, _saved, output) { TakesOnlyAgreed = DescribesCluster(plan) }
-            .Apply(plan.Known!);
+        var offer = new SettingsInheritance(own, _saved, output).Apply(plan.Known!);
         var deployment = Resolve(plan with { Known = offer });
         if (_saved is null)
         {
@@ -40,7 +39,7 @@ internal sealed class InheritingStart(StartRequest request, MachineSettings own,
             deployment = Resolve(plan with { Known = offer with { Settings = settings.AddRange(GridOf(_saved)) } });
         }
 
-        output.Line($"configuration of {plan.Source}{(deployment.Settings.Admin ? ", with admin = on" : "")}");
+        output.Line($"configuration of {plan.Source}");
         return deployment;
     }
 
@@ -80,10 +79,6 @@ internal sealed class InheritingStart(StartRequest request, MachineSettings own,
 
     private static IEnumerable<KeyValuePair<string, string>> GridOf(ClusterInfo info) =>
         info.Settings.Where(static pair => pair.Key is "grid.fz" or "grid.fn");
-
-    /// <summary>Whether the node's file is that of a founder, or names the protocol as such a file does.</summary>
-    private bool DescribesCluster(StartPlan plan) =>
-        !request.Settings.InheritsSettings && (!plan.HasJoined || request.Facts().NamesProtocol);
 
     private bool CanOpenJournal(Deployment deployment)
     {

@@ -36,7 +36,7 @@ internal sealed class ServerStart(NodeConsole output, CancellationToken cancella
         return await FromSeedsAsync(request, seeds, MachineSettings.OfFile(settings));
     }
 
-    /// <summary>For <c>--address</c>, with which all shared settings come from the cluster.</summary>
+    /// <summary>For <c>--address</c>, with which the server needs no file.</summary>
     /// <param name="with">Other replicas that become voters in the same membership change.</param>
     /// <inheritdoc cref="NodeHost.RunServerAsync" path="/exception"/>
     public async Task<Deployment> FromOptionsAsync(

@@ -1,23 +1,21 @@
+using System.Collections.Immutable;
+using System.Text.Json;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
-using Paxi.Node.Configuration;
 using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Decides which shared settings a server takes from a peer or from its saved copy. It takes all that are not known to
-/// be deleted, because the node whose file has them may be down or may have left the cluster.
+/// Decides which settings a server uses although its file lacks them. It inherits only those that must be equal on all
+/// replicas, from a peer or from its saved description.
 /// </summary>
 /// <param name="saved">What this node has saved in its previous run; null at its first start.</param>
 internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? saved, NodeConsole output)
 {
-    /// <summary>Whether the node's file is complete, so that it takes a new setting only if it must be equal.</summary>
-    public bool TakesOnlyAgreed { get; init; }
-
-    /// <summary>Returns the offer with only the inherited settings, and with this node's sources.</summary>
-    /// <param name="offer">A peer's answer or the saved copy, which must include an epoch.</param>
+    /// <summary>Returns the offer with only the settings that this node adds to its own.</summary>
+    /// <param name="offer">A peer's answer or the saved description, which must include an epoch.</param>
     /// <exception cref="ConfigurationException">An offered setting has an invalid value.</exception>
     public ClusterInfo Apply(ClusterInfo offer)
     {
@@ -28,115 +26,73 @@ internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? save
             return offer;
         }
 
-        var untraced = offer.Sources?.Untraced ?? [.. offer.Settings.Keys];
-        var sources = ((saved?.Sources ?? SettingSources.None) with { Untraced = untraced })
-            .WithOwn(SharedSettings.KeysIn(own.Section, protocol.Settings.Name));
         var agreed = AgreedSettings.Of(protocol, offered.Section);
-        var reasons = offer.Settings.Keys.Except(sources.Own)
-            .Select(key => (Key: key, Reason: WhyDeleted(key, offer, sources, agreed)))
-            .Where(static one => one.Reason is not null).ToList();
-
-        var result = Without(offer, [.. reasons.Select(static one => one.Key)]);
-        foreach (var (key, reason) in reasons.Where(one => !result.Settings.ContainsKey(one.Key)))
+        var agreedKeys = protocol.Settings.Agreed.Select(protocol.Settings.PathOf)
+            .Concat(agreed.All.Select(static setting => setting.Key)).ToHashSet();
+        string[] ownKeys = [.. SharedSettings.KeysIn(own.Section, protocol.Settings.Name)];
+        var absent = offer.Settings.RemoveRange(ownKeys);
+        var kept = KeepSaved([.. agreedKeys, .. ownKeys]);
+        var settings = kept.AddRange(
+            absent.Where(setting => agreedKeys.Contains(setting.Key) && !IsReset(setting.Key, offer, agreed)));
+        foreach (var (key, value) in absent.RemoveRange(settings.Keys))
         {
-            output.Line($"paxi.{key} = {offer.Settings[key]} is not inherited, because {reason}. "
-                + "To use it, set it in this node's file.");
+            output.Line($"{LineOf(key, value)} is not inherited. To use it, add that line to this node's file.");
         }
 
-        // A key that had to be inherited after its deletion must also survive a restart without peers.
-        return result with
-        {
-            Sources = sources with
-            {
-                Deleted = [.. sources.Deleted.Except(result.Settings.Keys)],
-                Untraced = [.. sources.Untraced.Where(result.Settings.ContainsKey)],
-            },
-        };
+        return offer with { Settings = settings, InheritedKeys = [.. settings.Keys] };
     }
 
-    /// <summary>Null if the setting is inherited.</summary>
-    private string? WhyDeleted(string key, ClusterInfo offer, SettingSources sources, AgreedSettings agreed)
+    private static string LineOf(string key, string value)
+    {
+        var needsQuotes = value.Length == 0 || !value.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-');
+        return needsQuotes ? $"paxi.{key} = \"{JsonEncodedText.Encode(value)}\"" : $"paxi.{key} = {value}";
+    }
+
+    /// <summary>Whether the setting admits more callers, or makes reads stale.</summary>
+    private static bool IsUnsafe(string key, string value) =>
+        (key, value) is ("admin", "on" or "true") or ("epochs.changes", "on") or ("read", "any");
+
+    /// <summary>
+    /// A saved description may have other settings that were in no file of this node. Losing one such as
+    /// <c>store.revision-floor</c> would be unsafe, so they stay in use until the file sets them.
+    /// </summary>
+    private ImmutableSortedDictionary<string, string> KeepSaved(string[] exceptKeys)
+    {
+        var kept = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+        foreach (var key in saved?.InheritedKeys.Except(exceptKeys) ?? [])
+        {
+            var value = saved!.Settings[key];
+            if (IsUnsafe(key, value))
+            {
+                output.Warning($"{LineOf(key, value)} is in deployment.json, but not in this node's file, so it is "
+                    + "not used. To use it, add that line to the file.");
+                continue;
+            }
+
+            output.Warning($"{LineOf(key, value)} is in use, but only deployment.json has it. Add that line to this "
+                + "node's file, because a replacement of this node would not inherit it.");
+            kept = kept.Add(key, value);
+        }
+
+        return kept;
+    }
+
+    /// <summary>Whether a setting that must be equal returns to its default, because the file has lost it.</summary>
+    private bool IsReset(string key, ClusterInfo offer, AgreedSettings agreed)
     {
         // The journal opens only with these.
         if (key == "algorithm" || agreed.Durable.Any(setting => setting.Key == key))
         {
-            return null;
+            return false;
         }
 
-        // Voters ignore a node that differs in such a setting, so it goes only if no known file still has it. The
-        // absence of a file is no deletion, because --config may have been forgotten.
-        var isDeletedHere = sources.Deleted.Contains(key);
-        var isDeletedThere = offer.Sources?.Deleted.Contains(key) == true;
-        var isSavedCopy = offer.From == saved?.From;
-        var isDeletedEverywhere = isDeletedHere && !own.Section.IsEmpty && (isSavedCopy || isDeletedThere);
-        if (agreed.All.Any(setting => setting.Key == key) && !isDeletedEverywhere)
-        {
-            return null;
-        }
-
-        if (isDeletedHere)
-        {
-            return "it was deleted from this node's file";
-        }
-
-        if (isDeletedThere)
-        {
-            return $"it was deleted from the file of {offer.From}";
-        }
-
-        // An upgrade must keep what a node has inherited so far, unless that opens the node or makes its reads stale.
-        var opensNode = (key, offer.Settings[key]) is ("admin", "on" or "true") or ("epochs.changes", "on");
-        var allowsStaleReads = (key, offer.Settings[key]) is ("read", "any");
-        var isInUse = saved?.Settings.ContainsKey(key) == true;
-        if (TakesOnlyAgreed && (!isInUse || opensNode || allowsStaleReads))
-        {
-            return "this node's file describes the whole cluster";
-        }
-
-        // An earlier release cannot say whether the setting was deleted, or is only in the file of a third node. An
-        // upgrade must keep the latter, but doubt must not leave the node open to every caller.
-        if (!sources.Untraced.Contains(key) || !opensNode)
-        {
-            return null;
-        }
-
-        if (!isSavedCopy && offer.Sources is { DescribesCluster: true })
-        {
-            return $"the file of {offer.From} does not have it";
-        }
-
-        return saved is not null && sources.DescribesCluster ? "this node's file does not have it" : null;
-    }
-
-    /// <summary>Keeps a setting that another one needs, as a long lease needs a long election timeout.</summary>
-    private ClusterInfo Without(ClusterInfo offer, string[] keys)
-    {
-        var withoutAll = offer with { Settings = offer.Settings.RemoveRange(keys) };
-        if (keys.Length == 0 || IsValid(withoutAll) || !IsValid(offer))
-        {
-            return withoutAll;
-        }
-
-        foreach (var key in keys)
-        {
-            var next = offer with { Settings = offer.Settings.Remove(key) };
-            offer = IsValid(next) ? next : offer;
-        }
-
-        return offer;
-    }
-
-    private bool IsValid(ClusterInfo info)
-    {
-        try
-        {
-            var settings = SharedSettings.Create($"replica {info.From}", info.Replicas, info.Settings, own);
-            _ = Deployment.Of(settings, info.Epoch!.Voters);
-            return true;
-        }
-        catch (ConfigurationException)
+        // A running peer has the setting, and would ignore a node without it.
+        if (offer.From != saved?.From)
         {
             return false;
         }
+
+        // The absence of the whole file is no deletion, because --config may have been forgotten.
+        return !own.Section.IsEmpty && !saved.InheritedKeys.Contains(key);
     }
 }

@@ -5,9 +5,7 @@ using Paxi.Remoting.Text;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>
-/// The machine-local settings of a node that gets its <see cref="SharedSettings"/> from a running cluster.
-/// </summary>
+/// <summary>The own settings of a node or client that gets further ones from a running cluster.</summary>
 internal sealed class MachineSettings
 {
     private MachineSettings(HoconFile? file, SettingsOverrides overrides, string source)
@@ -15,8 +13,7 @@ internal sealed class MachineSettings
         (Section, Akka) = file is null ? (Config.Empty, Config.Empty) : SettingsLoader.Sections(file);
         (Overrides, Warnings) = (overrides, [.. file?.Warnings ?? []]);
         Source = source;
-        ReadAgain = SettingsLoader.SectionReader(source, file);
-        Access = SettingsLoader.ReadAccess(Section, source, overrides, ReadAgain);
+        Access = SettingsLoader.ReadAccess(Section, source, overrides, SettingsLoader.SectionReader(source, file));
         Tls = SettingsLoader.ReadTls(Section, overrides);
     }
 
@@ -35,9 +32,6 @@ internal sealed class MachineSettings
 
     internal Config Section { get; private init; }
 
-    /// <inheritdoc cref="PaxiSettings.ReadAgain"/>
-    internal Func<Config>? ReadAgain { get; private init; }
-
     internal Config Akka { get; private init; }
 
     internal SettingsOverrides Overrides { get; private init; }
@@ -53,7 +47,6 @@ internal sealed class MachineSettings
     {
         Source = settings.Source,
         Section = settings.Written,
-        ReadAgain = settings.ReadAgain,
         Akka = settings.Akka,
         Overrides = settings.Overrides,
         Warnings = settings.Warnings,

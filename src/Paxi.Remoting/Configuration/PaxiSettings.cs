@@ -76,9 +76,6 @@ public sealed record PaxiSettings
     /// <summary>The file's section <c>paxi</c>, without the addresses and the defaults.</summary>
     internal Config Written { get; init; } = Config.Empty;
 
-    /// <summary>Returns <see cref="Written"/> as the file is now; null unless it is a regular file.</summary>
-    internal Func<Config>? ReadAgain { get; init; }
-
     /// <summary>Whether <see cref="Section"/> also has the shared settings of another node.</summary>
     internal bool InheritsSettings { get; init; }
 

@@ -59,7 +59,6 @@ internal static class SettingsLoader
         {
             Warnings = [.. file.Warnings],
             Written = section,
-            ReadAgain = readSection,
             IsNodeFile = own is not null,
         };
     }

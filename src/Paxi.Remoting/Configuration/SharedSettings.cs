@@ -24,7 +24,7 @@ internal static class SharedSettings
 
     private static readonly Dictionary<string, string> Defaults = Leaves("", Reference.Section().Root).ToDictionary();
 
-    /// <summary>Whether a key, relative to <c>paxi</c>, is shared with joining nodes.</summary>
+    /// <summary>Whether a key, relative to <c>paxi</c>, is reported to clients and joining nodes.</summary>
     public static bool IsShared(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
@@ -86,7 +86,6 @@ internal static class SharedSettings
             Warnings = own.Warnings,
             AkkaSource = own.Source ?? source,
             Written = own.Section,
-            ReadAgain = own.ReadAgain,
             InheritsSettings = true,
         };
     }

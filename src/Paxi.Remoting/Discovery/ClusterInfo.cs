@@ -39,8 +39,8 @@ internal sealed partial record ClusterInfo(
     private const int MaxSettings = 512;
     private const string ClusterIdKey = "client.cluster-id";
 
-    /// <summary>Where <see cref="Settings"/> come from; null up to release 0.7.0.</summary>
-    public SettingSources? Sources { get; init; }
+    /// <summary>The keys of <see cref="Settings"/> that are not in the sender's own file.</summary>
+    public ImmutableArray<string> InheritedKeys { get; init; } = [];
 
     /// <summary>Whether that actor also takes the requests of <c>AdminWire</c>.</summary>
     public bool ServesAdmin { get; init; }
@@ -64,8 +64,8 @@ internal sealed partial record ClusterInfo(
     public string? Waiting { get; init; }
 
     /// <summary>
-    /// The nodes that have recently sent an <see cref="IdClaim"/> for <see cref="From"/>. Null on disk, and if the
-    /// sender takes no claims.
+    /// The nodes that have recently sent an <see cref="IdClaim"/> for <see cref="From"/>. Null on disk and before the
+    /// replica starts. The links recognize da70e9b6 by this list, because no older release sends it.
     /// </summary>
     public ImmutableArray<Address>? IdClaims { get; init; }
 
@@ -173,15 +173,13 @@ internal sealed partial record ClusterInfo(
             }
 
             json.WriteEndObject();
-            if (Sources is not null)
-            {
-                json.WriteStartObject("sources");
-                WriteKeys(json, "own", Sources.Own);
-                WriteKeys(json, "deleted", Sources.Deleted);
-                WriteKeys(json, "untraced", Sources.Untraced);
-                json.WriteEndObject();
-            }
+            json.WriteStartObject("sources");
+            WriteKeys(json, "own", [.. Settings.Keys.Except(InheritedKeys)]);
 
+            // da70e9b6 requires these two lists.
+            WriteKeys(json, "deleted", []);
+            WriteKeys(json, "untraced", []);
+            json.WriteEndObject();
             json.WriteEndObject();
         }
 
@@ -209,9 +207,6 @@ internal sealed partial record ClusterInfo(
                     .ToImmutableSortedDictionary(
                         static pair => pair.Name, static pair => Text(pair.Value), StringComparer.Ordinal))
             {
-                Sources = root.TryGetProperty("sources", out var sources)
-                    ? new(Keys(sources, "own"), Keys(sources, "deleted"), Keys(sources, "untraced"))
-                    : null,
                 InitialVoters = number == 0 && root.TryGetProperty("initial_voters", out var ids) ? Ids(ids) : null,
                 Waiting = root.TryGetProperty("waiting", out var waiting) ? Text(waiting) : null,
                 IdClaims = root.TryGetProperty("id_claims", out var claims) ? Nodes(claims) : null,
@@ -223,7 +218,7 @@ internal sealed partial record ClusterInfo(
             Require(info.Replicas.Length <= MaxReplicas && info.Find(info.From) is not null);
             Require(info.Replicas.DistinctBy(static replica => replica.Id).Count() == info.Replicas.Length);
             Require(info.Settings.Count <= MaxSettings && info.Settings.Keys.All(KeyForm().IsMatch));
-            return info;
+            return info with { InheritedKeys = [.. info.Settings.Keys.Except(OwnKeys(root))] };
         }
         catch (Exception fault) when (fault is JsonException or FormatException or KeyNotFoundException
             or InvalidOperationException or ArgumentException or OverflowException)
@@ -254,10 +249,9 @@ internal sealed partial record ClusterInfo(
         json.WriteEndArray();
     }
 
-    private static ImmutableArray<string> Keys(JsonElement sources, string name) =>
-    [
-        .. sources.GetProperty(name).EnumerateArray().Select(Text).Where(static key => !RemovedSettings.Contains(key)),
-    ];
+    /// <summary>Without the field <c>sources</c>, any setting may be inherited.</summary>
+    private static IEnumerable<string> OwnKeys(JsonElement root) =>
+        root.TryGetProperty("sources", out var sources) ? sources.GetProperty("own").EnumerateArray().Select(Text) : [];
 
     /// <summary>These addresses come from callers, so an unusable one must not invalidate the description.</summary>
     private static ImmutableArray<Address> Nodes(JsonElement nodes) =>

@@ -23,7 +23,6 @@ public sealed class FaultToleranceTests : CommandLineSpec
 
     private readonly Dictionary<string, string> _overrides = [];
     private Placement? _placement;
-    private SettingSources? _sources;
     private string? _stopped;
 
     /// <summary>The links that are cut, as in <c>1.1-3.1</c>.</summary>
@@ -152,19 +151,6 @@ public sealed class FaultToleranceTests : CommandLineSpec
             "[\"admin\"]", (await RunAsync("status --json")).Json.GetProperty("different_settings").GetRawText());
     }
 
-    [Fact]
-    public async Task Status_names_a_setting_that_is_in_no_file_only_if_all_voters_say_so()
-    {
-        Run($"{Fz1}, admin = on", 3, 1);
-        Assert.DoesNotContain("admin", (await RunAsync("status")).Out, StringComparison.Ordinal);
-
-        _sources = SettingSources.None;
-        await ExpectInStatusAsync("in no voter's file: admin is on at 1.1, 2.1, 3.1. ");
-
-        _stopped = "1.1";
-        Assert.DoesNotContain("admin", (await RunAsync("status")).Out, StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData("1.1 1.2 1.3 2.1", true, "no write succeeds")]
     [InlineData("1.1 2.1 3.1", true, null)]
@@ -233,7 +219,7 @@ public sealed class FaultToleranceTests : CommandLineSpec
         {
             "/status" => StatusEndpoint.Format(
                 new StatusReport(settings.Algorithm, StatusOf(id, settings.Ids), [], epoch)),
-            ClusterInfoEndpoint.Path => (book.Current with { Sources = _sources ?? book.Current.Sources }).ToJson(),
+            ClusterInfoEndpoint.Path => book.Current.ToJson(),
             PlacementEndpoint.ReadPath => PlacementEndpoint.Format(epoch, settings.Section),
             _ => MembersLine.Format(epoch),
         };

@@ -46,7 +46,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     }
 
     [Fact]
-    public void The_sources_of_a_saved_description_are_read_and_written_unchanged()
+    public void The_sources_of_a_saved_description_are_written_with_all_lists_that_the_previous_release_needs()
     {
         const string Sample = """
             {"paxi":1,"from":"2.1","founder":"1.1","deployment":"0000000000000007","epoch":1,"voters":["2.1"],
@@ -55,9 +55,13 @@ public sealed class ClusterInfoTests : ConfigurationFiles
             "sources":{"own":["algorithm"],"deleted":["admin"],"untraced":["read"]}}
             """;
 
-        var written = ClusterInfo.Parse(Sample)!.ToJson();
+        var expected = JsonNode.Parse(Sample)!;
+        expected["sources"] = JsonNode.Parse("""{"own":["algorithm"],"deleted":[],"untraced":[]}""");
 
-        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Sample), JsonNode.Parse(written)), written);
+        var saved = ClusterInfo.Parse(Sample)!;
+
+        Assert.Equal("read", Assert.Single(saved.InheritedKeys));
+        Assert.True(JsonNode.DeepEquals(expected, JsonNode.Parse(saved.ToJson())), saved.ToJson());
     }
 
     [Fact]

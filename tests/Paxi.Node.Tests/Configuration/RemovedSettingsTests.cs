@@ -34,7 +34,7 @@ public sealed class RemovedSettingsTests : ConfigurationFiles
         var info = ClusterInfo.Parse(OfPreviousRelease)!;
 
         Assert.Equal(["admin"], info.Settings.Keys);
-        Assert.Equal("admin", Assert.Single(info.Sources!.Own));
+        Assert.Empty(info.InheritedKeys);
         Assert.True(SharedSettings.Create("a peer", info.Replicas, info.Settings).Admin);
     }
 

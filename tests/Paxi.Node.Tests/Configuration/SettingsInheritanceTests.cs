@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
@@ -14,160 +15,134 @@ namespace Paxi.Node.Tests.Configuration;
 [Trait("Category", "medium")]
 public sealed class SettingsInheritanceTests : ConfigurationFiles
 {
-    private const string Kept = "algorithm = wpaxos, batch.pace = 3ms";
-    private const string All = $"{Kept}, admin = on, batch.pipeline = 3, steal.policy = null";
+    private const string Agreed = "algorithm = wpaxos, sessions.max = 500, lease.duration = 300ms";
+    private const string All = $"{Agreed}, admin = on, batch.pipeline = 3";
 
-    private static readonly string[] s_keptKeys = ["algorithm", "batch.pace"];
+    private static readonly string[] s_agreedKeys = ["algorithm", "lease.duration", "sessions.max"];
 
-    private readonly Dictionary<int, AddressBook> _books = [];
-    private readonly HashSet<int> _earlierRelease = [];
-    private bool _isFounderReplaced;
-    private bool _seesEdits = true;
-    private bool _takesOnlyAgreed;
+    private readonly Dictionary<int, ClusterInfo> _saved = [];
+    private RecordingConsole _output = new();
 
-    public static TheoryData<string, bool> Orders()
+    [Fact]
+    public void A_node_inherits_only_the_settings_that_must_be_equal_and_prints_the_others()
     {
-        var data = new TheoryData<string, bool>();
-        foreach (var order in (string[])["123", "132", "213", "231", "312", "321"])
-        {
-            data.Add(order, false);
-            data.Add(order, true);
-        }
+        StartAll(All, "");
 
-        return data;
-    }
-
-    [Theory]
-    [MemberData(nameof(Orders))]
-    public void A_setting_deleted_from_all_files_is_off_after_a_rolling_restart(string order, bool replacesFounder)
-    {
-        // A container gets its new file only when it restarts.
-        _seesEdits = false;
-        StartAll(All, All, replacesFounder);
-
-        Edit(Kept, Kept);
-        Restart(order);
-
-        AssertKeysEverywhere(s_keptKeys);
-    }
-
-    [Theory]
-    [MemberData(nameof(Orders))]
-    public void So_is_one_that_only_the_first_seed_had(string order, bool replacesFounder)
-    {
-        StartAll(All, "", replacesFounder);
-        Assert.Equal("on", _books[3].Current.Settings["admin"]);
-
-        Edit(Kept, "");
-        Restart(order);
-
-        AssertKeysEverywhere(s_keptKeys);
-    }
-
-    /// <summary>Only the founder starts from its file alone, and so shows that no file has the rest.</summary>
-    [Theory]
-    [MemberData(nameof(Orders))]
-    public void An_upgrade_drops_admin_and_the_founder_drops_the_rest(string order, bool replacesFounder)
-    {
-        StartAll(All, All, replacesFounder);
-        _earlierRelease.UnionWith(_books.Keys);
-
-        Edit(Kept, Kept);
-        Restart(order);
-        Assert.All(_books.Values, static book => Assert.False(book.Current.Settings.ContainsKey("admin")));
-        Restart(order);
-
-        AssertKeysEverywhere(replacesFounder ? [.. s_keptKeys, "batch.pipeline", "steal.policy"] : s_keptKeys);
-    }
-
-    [Theory]
-    [MemberData(nameof(Orders))]
-    public void An_upgrade_with_unchanged_files_keeps_inherited_settings(string order, bool membersNameProtocol)
-    {
-        StartAll(membersNameProtocol ? Kept : All, membersNameProtocol ? "algorithm = wpaxos" : "");
-        string[] keys = [.. _books[1].Current.Settings.Keys];
-        _earlierRelease.UnionWith(_books.Keys);
-
-        foreach (var node in order + order)
-        {
-            Restart($"{node}");
-            AssertKeysEverywhere(keys);
-        }
+        Assert.Equal(s_agreedKeys, KeysOf(3));
+        Assert.Collection(
+            _output.Lines,
+            static line => Assert.StartsWith("paxi.admin = on is not inherited.", line),
+            static line => Assert.StartsWith("paxi.batch.pipeline = 3 is not inherited.", line));
     }
 
     [Fact]
-    public void An_upgrade_keeps_a_setting_while_the_only_node_whose_file_has_it_is_down()
+    public void A_node_with_the_file_of_the_cluster_prints_nothing()
     {
-        StartAll(Kept, "algorithm = wpaxos");
-        _earlierRelease.UnionWith(_books.Keys);
+        StartAll(All, All);
+        Restart("123");
 
-        Join(2, Answer(3));
-        Join(3, Answer(2));
-        Join(2, Answer(3));
-
-        AssertKeysEverywhere(s_keptKeys);
+        Assert.Equal(KeysOf(1), KeysOf(3));
+        Assert.Empty(_output.Lines);
     }
 
-    /// <summary>Release 0.8.0 has let a node with a complete file inherit every setting.</summary>
     [Theory]
-    [InlineData("etcd-max-txn-ops = 256", true)]
-    [InlineData("epochs.remove-unreachable = on", true)]
-    [InlineData("read = quorum", true)]
-    [InlineData("read = any", false)]
-    [InlineData("admin = on", false)]
-    [InlineData("epochs.changes = on", false)]
-    public void A_node_with_a_complete_file_keeps_a_harmless_setting_that_it_has_run_with(string setting, bool isKept)
+    [InlineData("123")]
+    [InlineData("321")]
+    public void A_setting_deleted_from_all_files_is_off_after_a_rolling_restart(string order)
     {
-        StartAll($"algorithm = wpaxos, {setting}", "algorithm = wpaxos");
-        _takesOnlyAgreed = true;
+        StartAll(All, All);
 
-        Edit($"{Kept}, {setting}", "algorithm = wpaxos");
-        Restart("12");
-        Join(3, Saved(3)!);
+        Edit(Agreed, Agreed);
+        Restart(order);
 
-        string[] keys = isKept ? ["algorithm", setting.Split(' ')[0]] : ["algorithm"];
-        Assert.All([2, 3], node => Assert.Equal(keys, _books[node].Current.Settings.Keys));
+        AssertKeysEverywhere(s_agreedKeys);
+    }
 
-        Edit("algorithm = wpaxos", "algorithm = wpaxos");
+    [Theory]
+    [InlineData("store.revision-floor = 1000", true)]
+    [InlineData("store.revision-floor = 1000", false)]
+    [InlineData("epochs.changes = off", true)]
+    [InlineData("steal.policy = null", true)]
+    [InlineData("partition = \"1:,2:h\"", true)]
+    public void A_value_that_only_the_saved_description_has_stays_in_use_until_the_file_has_the_printed_line(
+        string setting, bool hasSources)
+    {
+        var key = setting.Split(' ')[0];
+        StartAll($"algorithm = wpaxos, {setting}", "");
+        SaveAsInheritingEverything(2, hasSources);
+        var value = _saved[1].Settings[key];
+
+        // Neither a peer without the setting nor the lack of peers changes it.
+        foreach (var asked in (int[])[1, 3, 2])
+        {
+            Join(2, asked);
+            Assert.Equal(value, _saved[2].Settings[key]);
+            Assert.Contains($"paxi.{setting} is in use, but only deployment.json", Assert.Single(_output.Lines));
+        }
+
+        Join(3, 2);
+        Assert.Equal(["algorithm"], KeysOf(3));
+
+        Edit($"algorithm = wpaxos, {setting}", setting);
+        Restart("2");
+        Assert.Equal(value, _saved[2].Settings[key]);
+        Assert.Empty(_output.Lines);
+
+        Edit("algorithm = wpaxos", "");
+        Restart("21");
+        AssertKeysEverywhere(["algorithm"]);
+    }
+
+    [Theory]
+    [InlineData("read = any")]
+    [InlineData("admin = on")]
+    [InlineData("epochs.changes = on")]
+    public void Such_a_value_is_dropped_if_it_is_less_safe_than_the_default(string setting)
+    {
+        StartAll(setting, "");
+        SaveAsInheritingEverything(2, hasSources: true);
+
+        Restart("2");
+
+        Assert.Empty(KeysOf(2));
+        Assert.Contains($"paxi.{setting} is in deployment.json, but not in this node's file", _output.ToString());
+    }
+
+    [Fact]
+    public void A_setting_of_a_protocol_that_must_be_equal_follows_the_peer()
+    {
+        StartAll("algorithm = chain, protocol.chain.craq = on", "");
+        Assert.Equal(["algorithm", "protocol.chain.craq"], KeysOf(2));
+
+        Edit("algorithm = chain", "");
         Restart("123");
 
         AssertKeysEverywhere(["algorithm"]);
     }
 
     [Fact]
-    public void A_node_without_a_file_keeps_its_settings_when_the_first_seed_is_gone()
+    public void A_node_without_a_file_keeps_the_settings_that_must_be_equal_when_the_first_seed_is_gone()
     {
-        StartAll(All, "");
+        StartAll(Agreed, "");
         File.Delete(FileOf(2));
         File.Delete(FileOf(3));
 
-        Join(2, Saved(2)!);
-        Join(3, Answer(2));
-        Join(2, Answer(3));
+        Join(2, 2);
+        Join(3, 2);
+        Join(2, 3);
 
-        AssertKeysEverywhere([.. _books[1].Current.Settings.Keys]);
+        AssertKeysEverywhere(s_agreedKeys);
     }
 
     [Fact]
     public void A_restart_without_peers_drops_a_deleted_setting_unless_the_journal_depends_on_it()
     {
-        StartAll($"{All}, sessions.max = 500", $"{All}, sessions.max = 500");
+        StartAll(All, All);
 
         Edit("", "");
-        Join(2, Saved(2)!);
+        Join(2, 2);
 
-        Assert.Equal(["algorithm", "sessions.max"], _books[2].Current.Settings.Keys);
-    }
-
-    [Fact]
-    public void A_member_keeps_what_it_needs_to_work_with_the_running_voters()
-    {
-        StartAll("admin = on, election-timeout = 2s, lease.duration = 1s", "");
-
-        Edit("", "");
-        Restart("2");
-
-        Assert.Equal(["election-timeout", "lease.duration"], _books[2].Current.Settings.Keys);
+        Assert.Equal(["algorithm", "sessions.max"], KeysOf(2));
     }
 
     [Fact]
@@ -178,9 +153,9 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
 
         Edit(Lease, "");
         Restart("2");
-        Join(2, Saved(2)!);
+        Join(2, 2);
         File.Delete(FileOf(3));
-        Join(3, Saved(3)!);
+        Join(3, 3);
 
         AssertKeysEverywhere(["lease.duration"]);
     }
@@ -191,41 +166,34 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
         StartAll("lease.duration = 300ms", "lease.duration = 300ms");
 
         Edit("", "");
-        Join(2, Saved(2)!);
+        Join(2, 2);
         Restart("13");
 
         AssertKeysEverywhere([]);
     }
 
-    [Theory]
-    [InlineData("")]
-    [InlineData("paxi { algorithm = wp")]
-    [InlineData(null)]
-    public void A_file_in_the_middle_of_an_edit_deletes_nothing(string? text)
-    {
-        StartAll(All, "");
-        File.Delete(FileOf(1));
-        if (text is not null)
-        {
-            File.WriteAllText(FileOf(1), text);
-        }
-
-        Assert.Empty(Answer(1).Sources!.Deleted);
-    }
+    private IEnumerable<string> KeysOf(int node) => _saved[node].Settings.Keys;
 
     private void AssertKeysEverywhere(string[] keys) =>
-        Assert.All(_books.Values, book => Assert.Equal(keys, book.Current.Settings.Keys));
+        Assert.All(_saved.Keys, node => Assert.Equal(keys, KeysOf(node)));
 
-    private void StartAll(string seed, string members, bool replacesFounder = false)
+    private void StartAll(string seed, string members)
     {
         Edit(seed, members);
         Restart("123");
-        if (replacesFounder)
+    }
+
+    /// <summary>Gives a node the description that da70e9b6 saves after it has joined 1.1 with an empty file.</summary>
+    private void SaveAsInheritingEverything(int node, bool hasSources)
+    {
+        var json = JsonNode.Parse((_saved[node] with { Settings = _saved[1].Settings }).ToJson())!.AsObject();
+        json.Remove("sources");
+        if (hasSources)
         {
-            _isFounderReplaced = true;
-            _books.Remove(1);
-            Restart("1");
+            json["sources"] = JsonNode.Parse("""{"own":[],"deleted":[],"untraced":[]}""");
         }
+
+        _saved[node] = ClusterInfo.Parse(json.ToJsonString())!;
     }
 
     private void Edit(string seed, string members)
@@ -240,44 +208,33 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
     {
         foreach (var node in order.Select(static digit => digit - '0'))
         {
-            if (node == 1 && !_isFounderReplaced)
+            if (node == 1)
             {
-                Run(node, Deployment.Of(PaxiSettings.Load(FileOf(node), SettingsOverrides.None)), Saved(node));
+                Run(node, PaxiSettings.Load(FileOf(node), SettingsOverrides.None), _saved.GetValueOrDefault(node));
             }
             else
             {
-                Join(node, Answer(node == 1 ? 2 : 1));
+                Join(node, 1);
             }
         }
     }
 
-    private void Join(int node, ClusterInfo offer)
+    /// <param name="asked">The node that answers, or this node itself if none does.</param>
+    private void Join(int node, int asked)
     {
+        _output = new RecordingConsole();
         var own = MachineSettings.Load(File.Exists(FileOf(node)) ? FileOf(node) : null, SettingsOverrides.None);
-        var inherited = new SettingsInheritance(own, Saved(node), new RecordingConsole())
-        {
-            TakesOnlyAgreed = _takesOnlyAgreed,
-        }.Apply(offer);
-        Run(node, Deployment.Of(SharedSettings.Create("there", offer.Replicas, inherited.Settings, own)), inherited);
+        var inherited = new SettingsInheritance(own, _saved.GetValueOrDefault(node), _output).Apply(_saved[asked]);
+        Run(node, SharedSettings.Create("there", inherited.Replicas, inherited.Settings, own), inherited);
     }
 
-    private void Run(int node, Deployment deployment, ClusterInfo? received)
+    private void Run(int node, PaxiSettings settings, ClusterInfo? received)
     {
-        var (settings, protocol) = (deployment.Settings, deployment.Protocol);
-        _books[node] = new AddressBook(settings, protocol, new ReplicaId(1, (ushort)node), received, settings.Ids[0])
-        {
-            FindDeletedKeys = () => _seesEdits ? new DeletedSettings(settings, protocol.Settings.Name).Find() : [],
-        };
-        _books[node].SetEpoch(new Epoch(1, settings.Ids));
-        _earlierRelease.Remove(node);
+        var protocol = Deployment.Of(settings).Protocol;
+        var book = new AddressBook(settings, protocol, new ReplicaId(1, (ushort)node), received, settings.Ids[0]);
+        book.SetEpoch(new Epoch(1, settings.Ids));
+        _saved[node] = ClusterInfo.Parse(book.Current.ToJson())!;
     }
-
-    private ClusterInfo Answer(int node) => AsJson(node, _books[node].Describe());
-
-    private ClusterInfo? Saved(int node) => _books.TryGetValue(node, out var book) ? AsJson(node, book.Current) : null;
-
-    private ClusterInfo AsJson(int node, ClusterInfo info) =>
-        ClusterInfo.Parse((_earlierRelease.Contains(node) ? info with { Sources = null } : info).ToJson())!;
 
     private string FileOf(int node) => Path.Combine(Directory, $"{node}.hocon");
 }

@@ -52,8 +52,8 @@ internal sealed class JoinOptions
         "A file needs only paxi.id, the hostname and port in akka.remote.dot-netty.tcp, and akka.cluster.seed-nodes. "
         + "Starting a replica creates no cluster. paxi bootstrap creates one of the seed nodes, and others join it.",
         "To join without a file: paxi server --id 4.1 --join 10.0.0.1:8080 --address 10.0.0.4:4141",
-        "The replica then gets its configuration from the cluster and ignores cluster.hocon. "
-        + "Settings in a --config file override that configuration. "
+        "The replica then ignores cluster.hocon, and gets the settings that must be equal from the cluster. "
+        + "Pass any others in a --config file. "
         + "The same command restarts the replica, even if the --join address no longer answers.",
     ];
 

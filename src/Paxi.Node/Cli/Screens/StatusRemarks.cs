@@ -62,9 +62,6 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
         }
     }
 
-    private static string Describe(SettingValues[] values) =>
-        string.Join("; ", values.Select(static setting => setting.Description));
-
     private IEnumerable<string> ToleranceLines()
     {
         if (Tolerance is not [_, ..] rules)
@@ -120,13 +117,7 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
     {
         if (settings.FindDifferences() is [_, ..] differences)
         {
-            yield return $"Settings differ: {Describe(differences)}.";
-        }
-
-        if (settings.FindWithoutFile(Voters) is [_, ..] unwritten)
-        {
-            yield return $"In use, but in no voter's file: {Describe(unwritten)}. Restart the voters. If a setting "
-                + "remains, write the value that you want into their files.";
+            yield return $"Settings differ: {string.Join("; ", differences.Select(static one => one.Description))}.";
         }
     }
 }

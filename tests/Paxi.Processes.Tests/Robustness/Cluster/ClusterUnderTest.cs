@@ -99,8 +99,8 @@ internal sealed class ClusterUnderTest : IRestCluster
 
     public string ConfigurationFile => Sandbox.PathOf("cluster.hocon");
 
-    /// <summary>For a replica that takes all other settings from the cluster.</summary>
-    private string AccessFile => Sandbox.PathOf("access.hocon");
+    /// <summary>The settings without any addresses, for a replica that gets those from the cluster.</summary>
+    private string SettingsFile => Sandbox.PathOf("settings.hocon");
 
     public Replica this[string id] => Listed.Single(replica => replica.Id == id);
 
@@ -112,7 +112,7 @@ internal sealed class ClusterUnderTest : IRestCluster
     public async Task BootstrapAsync(bool hasOwnFiles)
     {
         await Disk.CompileAsync(Sandbox);
-        await File.WriteAllTextAsync(AccessFile, Access);
+        await File.WriteAllLinesAsync(SettingsFile, [_settings, Access]);
         WriteConfiguration();
         foreach (var replica in Listed)
         {
@@ -140,7 +140,7 @@ internal sealed class ClusterUnderTest : IRestCluster
     /// <summary>The options with which a replica joins from a machine that no file lists.</summary>
     public string[] JoinOptions(Replica replica) => JoinOptions(replica, Sandbox.UsesSeedNodes
         ? ServerOptions
-        : ["--config", AccessFile,
+        : ["--config", SettingsFile,
             "--address", replica.Machine.Address, "--http-address", replica.Machine.HttpAddress]);
 
     /// <summary>Adds <c>--join</c> to the options, unless seed nodes make it unnecessary.</summary>
