@@ -9,14 +9,6 @@ namespace Paxi.Node.Migration;
 /// Translates the users and roles of etcd into <c>paxi.access.users</c>. What cannot be expressed is left out and named
 /// in a comment, so no user gets more keys than it had.
 /// </summary>
-/// <remarks>
-/// The records are protobuf messages of the package <c>authpb</c>.
-/// <code>
-/// user       := 1 name, 2 password hash, 3 role*, 4 options { 1 no password }
-/// role       := 1 name, 2 permission*
-/// permission := 1 type (0 read, 1 write, 2 both), 2 key, 3 range end
-/// </code>
-/// </remarks>
 internal sealed class EtcdAccess
 {
     private const string RootRole = "root";
@@ -29,16 +21,10 @@ internal sealed class EtcdAccess
     /// <exception cref="InvalidDataException">A record is damaged.</exception>
     public EtcdAccess(IEnumerable<BoltEntry> users, IEnumerable<BoltEntry> roles)
     {
-        _users =
-        [
-            .. users.Select(static entry => FieldsOf(entry.Value)).Select(static user => new User(
-                user[1].LastOrDefault().Text,
-                [.. user[3].Select(static role => role.Text)],
-                HasPassword: FieldsOf(user[4].LastOrDefault().Bytes)[1].LastOrDefault().Number == 0)),
-        ];
-        foreach (var role in roles.Select(static entry => FieldsOf(entry.Value)))
+        _users = [.. users.Select(static entry => UserOf(EtcdRecord.Parse(UserRecord.Parser, entry.Value.Span)))];
+        foreach (var role in roles.Select(static entry => EtcdRecord.Parse(RoleRecord.Parser, entry.Value.Span)))
         {
-            _roles[role[1].LastOrDefault().Text] = [.. role[2].Select(static field => GrantOf(FieldsOf(field.Bytes)))];
+            _roles[TextOf(role.Name)] = [.. role.Permissions.Select(GrantOf)];
         }
     }
 
@@ -66,14 +52,19 @@ internal sealed class EtcdAccess
 
     private static string Quote(string text) => KeyGrantsSetting.Quote(text);
 
-    private static KeyGrant GrantOf(ILookup<int, Field> permission)
+    private static string TextOf(ByteString name) => KeyEncoding.GetString(name.Span);
+
+    private static User UserOf(UserRecord user) =>
+        new(TextOf(user.Name), [.. user.Roles.Select(TextOf)], HasPassword: user.Options is not { NoPassword: true });
+
+    private static KeyGrant GrantOf(PermissionRecord permission)
     {
-        var range = new KeyRange(permission[2].LastOrDefault().Bytes, permission[3].LastOrDefault().Bytes);
-        return new KeyGrant(range, permission[1].LastOrDefault().Number switch
+        var range = new KeyRange(permission.Key.Memory, permission.RangeEnd.Memory);
+        return new KeyGrant(range, permission.Access switch
         {
-            0 => Rights.Read,
-            1 => Rights.Write,
-            2 => Rights.Read | Rights.Write,
+            PermissionRecord.Types.Access.Read => Rights.Read,
+            PermissionRecord.Types.Access.Write => Rights.Write,
+            PermissionRecord.Types.Access.ReadWrite => Rights.Read | Rights.Write,
             _ => Rights.None,
         });
     }
@@ -82,30 +73,6 @@ internal sealed class EtcdAccess
     private static bool IsExpressible(KeyGrant grant) =>
         grant is { Rights: not Rights.None, Range.Start.IsEmpty: false }
         && grant.Range.Contains(grant.Range.Start.Span) && KeyGrantsSetting.Write(grant) is not null;
-
-    private static ILookup<int, Field> FieldsOf(ReadOnlyMemory<byte> message)
-    {
-        var fields = new List<Field>();
-        try
-        {
-            using var input = new CodedInputStream(message.ToArray());
-            for (uint tag; (tag = input.ReadTag()) != 0;)
-            {
-                fields.Add(WireFormat.GetTagWireType(tag) switch
-                {
-                    WireFormat.WireType.Varint => new Field(tag, input.ReadInt64(), default),
-                    WireFormat.WireType.LengthDelimited => new Field(tag, 0, input.ReadBytes().Memory),
-                    _ => throw BoltFile.Damaged("a user or role has an unknown field"),
-                });
-            }
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            throw BoltFile.Damaged("a user or role cannot be decoded");
-        }
-
-        return fields.ToLookup(static field => WireFormat.GetTagFieldNumber(field.Tag));
-    }
 
     private IEnumerable<string> LinesOf(User user)
     {
@@ -164,9 +131,4 @@ internal sealed class EtcdAccess
     }
 
     private sealed record User(string Name, string[] Roles, bool HasPassword);
-
-    private readonly record struct Field(uint Tag, long Number, ReadOnlyMemory<byte> Bytes)
-    {
-        public string Text => KeyEncoding.GetString(Bytes.Span);
-    }
 }

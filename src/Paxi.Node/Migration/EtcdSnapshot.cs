@@ -4,6 +4,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 using Paxi.Node.Common;
+using KeyRecord = Paxi.Node.Etcd.Messages.KeyValue;
 
 namespace Paxi.Node.Migration;
 
@@ -13,7 +14,7 @@ namespace Paxi.Node.Migration;
 /// </summary>
 /// <remarks>
 /// The bucket <c>key</c> is a log of changes. Its keys are a revision (8 bytes, big-endian), <c>_</c>, the position in
-/// that revision (8 bytes), and <c>t</c> for a delete. Its values are <see cref="EtcdRecord"/>s.
+/// that revision (8 bytes), and <c>t</c> for a delete. Its values are <see cref="KeyRecord"/> messages.
 /// </remarks>
 internal sealed class EtcdSnapshot
 {
@@ -81,11 +82,11 @@ internal sealed class EtcdSnapshot
     /// <param name="lease">0 for the keys without a lease.</param>
     public IEnumerable<StoreEntry> EntriesOf(long lease) => _byLease[lease].Select(place =>
     {
-        var record = EtcdRecord.Parse(_file.Read(place.Offset, place.Length));
-        return record.Mod == place.Mod
+        var record = EtcdRecord.Parse(KeyRecord.Parser, _file.Read(place.Offset, place.Length));
+        return record.ModRevision == place.Mod
             ? new StoreEntry(
-                KeyEncoding.GetString(record.Key.Span), record.Value.Memory, record.Create, record.Mod, record.Version,
-                lease)
+                KeyEncoding.GetString(record.Key.Span), record.Value.Memory, record.CreateRevision, record.ModRevision,
+                record.Version, lease)
             : throw new InvalidDataException("it has changed");
     });
 
@@ -130,7 +131,8 @@ internal sealed class EtcdSnapshot
     {
         foreach (var entry in Entries("lease"))
         {
-            var (id, seconds) = EtcdRecord.ParseLease(entry.Value.ToArray());
+            var lease = EtcdRecord.Parse(LeaseRecord.Parser, entry.Value.Span);
+            var (id, seconds) = (lease.Id, lease.Seconds);
             if (entry.Key.Length != sizeof(long) || id != BinaryPrimitives.ReadInt64BigEndian(entry.Key.Span)
                 || id == 0 || seconds < 0 || seconds > StoreLimits.MaxTimeToLive.TotalSeconds)
             {
@@ -152,7 +154,7 @@ internal sealed class EtcdSnapshot
                 continue;
             }
 
-            var record = EtcdRecord.Parse(entry.Value.ToArray());
+            var record = EtcdRecord.Parse(KeyRecord.Parser, entry.Value.Span);
             var key = new ObjectKey(record.Key.Span);
             if (entry.Key.Length > RevisionBytes)
             {
@@ -160,9 +162,9 @@ internal sealed class EtcdSnapshot
                 continue;
             }
 
-            _keys[key] = key.Length > 0 && record.Mod == revision
-                && RestoreEntries.AreInOrder(record.Create, record.Mod, record.Version, revision)
-                ? new Place(entry.Offset, entry.Value.Length, record.Value.Length, record.Mod, record.Lease)
+            _keys[key] = key.Length > 0 && record.ModRevision == revision
+                && RestoreEntries.AreInOrder(record.CreateRevision, record.ModRevision, record.Version, revision)
+                ? new Place(entry.Offset, entry.Value.Length, record.Value.Length, record.ModRevision, record.Lease)
                 : throw BoltFile.Damaged($"a change in revision {revision} is invalid");
         }
     }
