@@ -1,3 +1,5 @@
+using MathNet.Numerics.Statistics;
+
 namespace Paxi.Bench.Measurement;
 
 /// <summary>The median, minimum and maximum of repeated measurements.</summary>
@@ -7,9 +9,8 @@ internal readonly record struct Spread(double Median, double Least, double Most)
     /// <param name="values">At least one.</param>
     public static Spread Of(IEnumerable<double> values)
     {
-        var sorted = values.Order().ToArray();
-        var middle = sorted.Length / 2;
-        return new Spread(sorted.Length % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2, sorted[0], sorted[^1]);
+        var all = values.ToArray();
+        return new Spread(all.Median(), all.Min(), all.Max());
     }
 
     public string Show(string format) =>

@@ -1,3 +1,4 @@
+using MathNet.Numerics.Distributions;
 using Paxi.Bench.Wan;
 using Paxi.Bench.Workloads;
 using Paxi.Protocols;
@@ -181,7 +182,7 @@ internal static class Locality
         for (var turn = -2; turn <= 2; turn++)
         {
             var low = (key + (turn * AllKeys) - mean) / sigma;
-            sum += NormalDistribution.Phi(low + (1 / sigma)) - NormalDistribution.Phi(low);
+            sum += Normal.CDF(0, 1, low + (1 / sigma)) - Normal.CDF(0, 1, low);
         }
 
         return sum;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using MathNet.Numerics.Statistics;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Model;
 using Paxi.Bench.Reports.Charts;
@@ -174,19 +175,13 @@ internal static class SweepCharts
 
             if (counted.Length > 0)
             {
-                var median = Median(counted);
+                var median = counted.Median();
                 chart.AddSegment(median, index - 0.35, median, index + 0.35, ink, 2);
                 chart.AddLabel(show(median), median, index, ink, Alignment.LowerCenter, 0, -14);
             }
         }
 
         return chart;
-    }
-
-    internal static double Median(IReadOnlyCollection<double> values)
-    {
-        var sorted = values.Order().ToArray();
-        return sorted.Length % 2 == 1 ? sorted[sorted.Length / 2] : (sorted[(sorted.Length / 2) - 1] + sorted[sorted.Length / 2]) / 2;
     }
 
     /// <summary>The valid runs, which form the line.</summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using MathNet.Numerics.Statistics;
 using Paxi.Bench.Measurement;
 using Paxi.TestKit.Linearizability;
 
@@ -73,9 +74,9 @@ internal static class SweepPage
 
     private static IEnumerable<Cell> Measure(SweepResult sweep, int index, LoadReport[] counted, Func<LoadReport, double> measure, Func<double, string> show)
     {
-        yield return Cell.Number(counted.Length == 0 ? "–" : show(SweepCharts.Median([.. counted.Select(measure)])));
+        yield return Cell.Number(counted.Length == 0 ? "–" : show(counted.Select(measure).Median()));
         var ratios = PairedRatios(sweep.Series[0], sweep.Series[index], measure);
-        yield return Cell.Number(index == 0 || ratios.Count == 0 ? "–" : ReportPage.Number(SweepCharts.Median(ratios), "0.000"));
+        yield return Cell.Number(index == 0 || ratios.Count == 0 ? "–" : ReportPage.Number(ratios.Median(), "0.000"));
         yield return Cell.Number(index == 0 || ratios.Count == 0 ? "" : $"{ReportPage.Number(ratios.Min(), "0.000")} to {ReportPage.Number(ratios.Max(), "0.000")}");
     }
 
