@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
@@ -82,6 +83,11 @@ internal sealed class ExportReader(Stream source)
 
         try
         {
+            if (isHeader && !TextFile.IsUtf8(text.Span))
+            {
+                throw new NoHeaderException($"{TextFile.NotText}, or decompress it if its format is not gzip");
+            }
+
             using var line = JsonDocument.Parse(text);
             return !Utf8.IsValid(text.Span) ? throw new FormatException("the text is not UTF-8; save the file as UTF-8")
                 : line.RootElement.ValueKind == JsonValueKind.Object ? read(line.RootElement)
@@ -105,11 +111,21 @@ internal sealed class ExportReader(Stream source)
         }
     }
 
-    private static (long Revision, bool IsSealed) ReadHeader(JsonElement line) =>
-        Find(line, "paxi_export") is null ? throw new NoHeaderException("it is not a header")
-        : Number(line, "paxi_export") is var format and not ExportFile.Format
-        ? throw new FormatException($"it has format {format}, and this version reads {ExportFile.Format}")
-        : (Number(line, "revision"), Find(line, "checksum") is not null);
+    private static (long Revision, bool IsSealed) ReadHeader(JsonElement line)
+    {
+        if (Find(line, "paxi_export") is null)
+        {
+            throw Find(line, "header") is null
+                ? new NoHeaderException("it is not a header")
+                : new FormatException(
+                    "it is the JSON output of etcdctl, not an export of Paxi; copy the keys with etcdctl make-mirror");
+        }
+
+        var format = Number(line, "paxi_export");
+        return format == ExportFile.Format
+            ? (Number(line, "revision"), Find(line, "checksum") is not null)
+            : throw new FormatException($"it has format {format}, and this version reads {ExportFile.Format}");
+    }
 
     private static BackupOrigin ReadOrigin(JsonElement origin) =>
         origin.ValueKind != JsonValueKind.Object

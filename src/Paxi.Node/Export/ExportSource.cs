@@ -37,7 +37,7 @@ internal sealed class ExportSource(FileStream file) : IDisposable
     private IEnumerable<ExportedKey> Read()
     {
         file.Position = 0;
-        using var text = ExportEncodings.Decode(file);
+        using var text = ExportText.Open(file);
         foreach (var entry in new ExportReader(text).Entries())
         {
             yield return entry;
@@ -48,7 +48,7 @@ internal sealed class ExportSource(FileStream file) : IDisposable
 
     public static ExportSummary Check(Stream stored, Action<ExportedKey>? inspect = null)
     {
-        using var text = ExportEncodings.Decode(stored);
+        using var text = ExportText.Open(stored);
         return new ExportReader(text).Check(inspect);
     }
 }

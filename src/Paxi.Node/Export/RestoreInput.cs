@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using Paxi.Node.Migration;
+using Paxi.Remoting.Text;
 
 namespace Paxi.Node.Export;
 
@@ -20,8 +21,8 @@ internal sealed class RestoreInput : IDisposable
         _file = path == "-" ? null : File.OpenRead(path);
         try
         {
-            (var head, _bytes) = ExportEncodings.Peek(_file ?? input, leaveOpen: true, HeadBytes);
-            _isGzip = head is [0x1F, 0x8B, ..];
+            (var head, _bytes) = StreamHead.Peek(_file ?? input, HeadBytes, leaveOpen: true);
+            _isGzip = ExportText.IsGzip(head);
             IsOfEtcd = BoltFile.Begins(_isGzip ? Unzipped(head) : head);
         }
         catch
@@ -49,7 +50,7 @@ internal sealed class RestoreInput : IDisposable
         }
         catch (InvalidDataException fault)
         {
-            throw new InvalidDataException(ExportEncodings.DamagedGzip, fault);
+            throw new InvalidDataException(ExportText.DamagedGzip, fault);
         }
 
         return new EtcdSnapshot(_copy);

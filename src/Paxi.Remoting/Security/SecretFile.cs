@@ -40,14 +40,14 @@ internal sealed record SecretFile(string[] Lines, bool IsRegular)
             var bytes = new byte[MaxBytes];
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             var lines = Array.FindAll(
-                TextFile.Decode(bytes[..length]).Split('\r', '\n'), static line => !string.IsNullOrWhiteSpace(line));
+                TextFile.Decode(bytes[..length]).Split('\n'), static line => !string.IsNullOrWhiteSpace(line));
             return length < MaxBytes && lines.Length is > 0 and <= MaxSecrets
                 ? new SecretFile(lines, file.CanSeek)
                 : throw Invalid();
         }
-        catch (TextException)
+        catch (TextException fault)
         {
-            throw Invalid();
+            throw new ConfigurationException($"{what} {path} cannot be read: {fault.Problem}{where}");
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -46,7 +46,7 @@ internal sealed class HoconFile
     {
         var file = new HoconFile(Environment.GetEnvironmentVariable);
         file._texts.Add((path, text));
-        return file.Take(path, HoconScanner.Expand(file, path, JsonComments.WithoutBlocks(path, text), []));
+        return file.Take(path, HoconScanner.Expand(file, path, JsonComments.WithoutBlocks(path, text)));
     }
 
     private HoconFile Take(string path, string text)
@@ -110,19 +110,12 @@ internal sealed class HoconFile
         }
 
         string text;
-        var guessed = new HashSet<int>();
         try
         {
             var bytes = ReadBytes(path)
                 ?? throw new ConfigurationException(
                     $"{path} has more than {MaxBytes} bytes, which is too large for a configuration file{from}");
-            text = TextFile.Decode(bytes, (lines, _) =>
-            {
-                if (lines.IsGuess)
-                {
-                    guessed.Add(lines.Number);
-                }
-            });
+            text = TextFile.Decode(bytes);
         }
         catch (TextException fault)
         {
@@ -146,7 +139,7 @@ internal sealed class HoconFile
         }
 
         _texts.Add((path, text));
-        var expanded = HoconScanner.Expand(this, path, JsonComments.WithoutBlocks(path, text), guessed);
+        var expanded = HoconScanner.Expand(this, path, JsonComments.WithoutBlocks(path, text));
         _depth--;
         return expanded;
     }

@@ -16,7 +16,6 @@ internal sealed partial class HoconScanner
     private readonly HoconFile _file;
     private readonly string _path;
     private readonly string _text;
-    private readonly HashSet<int> _guessed;
     private readonly StringBuilder _output = new();
     private readonly Stack<(char Bracket, int Line)> _open = new();
     private int _index;
@@ -33,16 +32,13 @@ internal sealed partial class HoconScanner
     private bool _hasRootBraces;
     private bool _isClosed;
 
-    private HoconScanner(HoconFile file, string path, string text, HashSet<int> guessed) =>
-        (_file, _path, _text, _guessed) = (file, path, text, guessed);
+    private HoconScanner(HoconFile file, string path, string text) => (_file, _path, _text) = (file, path, text);
 
     /// <param name="file">Provides environment variables and reads included files.</param>
     /// <param name="path">The file's name, for messages.</param>
-    /// <param name="guessed">The numbers of the lines that are not valid UTF-8.</param>
     /// <exception cref="ConfigurationException">The text is invalid. The message has the file and line.</exception>
-    public static string Expand(HoconFile file, string path, string text, HashSet<int> guessed) =>
-        new HoconScanner(file, path, text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n'), guessed)
-            .Expand();
+    public static string Expand(HoconFile file, string path, string text) =>
+        new HoconScanner(file, path, text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n')).Expand();
 
     private bool AtEnd => _index >= _text.Length;
 
@@ -52,13 +48,7 @@ internal sealed partial class HoconScanner
     {
         while (!AtEnd)
         {
-            var (start, line) = (_index, _line);
-            var isComment = _text[start] == '#' || Follows("//");
-            Step(_text[start]);
-            if (!isComment && _text[start] is not ('}' or ']'))
-            {
-                RequireUtf8(_text.AsSpan(start, _index - start), line);
-            }
+            Step(_text[_index]);
         }
 
         EndStatement();
@@ -68,24 +58,6 @@ internal sealed partial class HoconScanner
         }
 
         return _output.ToString();
-    }
-
-    /// <summary>
-    /// Rejects a guessed encoding outside comments, where a wrong letter could select another data directory.
-    /// </summary>
-    private void RequireUtf8(ReadOnlySpan<char> part, int line)
-    {
-        foreach (var letter in part)
-        {
-            line += letter == '\n' ? 1 : 0;
-            if (!char.IsAscii(letter) && _guessed.Contains(line))
-            {
-                throw Wrong(
-                    line,
-                    "this line has a character that is not UTF-8, and its encoding cannot be detected; "
-                    + "save the file as UTF-8");
-            }
-        }
     }
 
     private void Step(char next)
@@ -396,7 +368,6 @@ internal sealed partial class HoconScanner
         }
 
         var name = rest.Slice(1, length).ToString();
-        RequireUtf8(name, _line);
         _output.Append('\n')
             .Append(_file.Read(Path.Combine(Path.GetDirectoryName(_path) ?? "", name), $"{_path}:{_line}"))
             .Append('\n');

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Configuration;
 
-/// <summary>A line of a file cannot be read as text, or as separated values.</summary>
+/// <summary>A line of a file cannot be read as text.</summary>
 /// <param name="line">The line number, starting at 1.</param>
 /// <param name="problem">What is wrong with it, and what helps.</param>
 internal sealed class TextException(int line, string problem) : FormatException($"line {line}: {problem}")

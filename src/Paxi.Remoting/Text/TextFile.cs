@@ -1,18 +1,23 @@
 using System.Text;
+using System.Text.Unicode;
 
 namespace Paxi.Actors.Configuration;
 
 /// <summary>
-/// Reads a small text file completely with <see cref="TextLines"/>, and normalizes its line breaks to LF.
+/// Decodes the text files of users, which are UTF-8 unless a byte-order mark says otherwise. Invalid bytes are an
+/// error, because two different keys or paths would become equal if they were replaced.
 /// </summary>
 internal static class TextFile
 {
     /// <summary>The maximum size of a file.</summary>
     public const int MaxBytes = 16 << 20;
 
-    /// <summary>Reads a file or a pipe and decodes it like <see cref="Decode(byte[])"/>.</summary>
+    internal const string NotText =
+        "it is neither UTF-8 nor UTF-16 with a byte-order mark; save the file as plain text in UTF-8";
+
+    /// <summary>Reads a file or a pipe and decodes it like <see cref="Decode"/>.</summary>
     /// <exception cref="IOException">It cannot be read, or has more than <see cref="MaxBytes"/>.</exception>
-    /// <exception cref="TextException">It is not text, or its encoding is ambiguous.</exception>
+    /// <exception cref="TextException">It is not valid text.</exception>
     public static string Read(string path)
     {
         using var file = File.OpenRead(path);
@@ -31,55 +36,69 @@ internal static class TextFile
         return Decode(bytes.ToArray());
     }
 
+    /// <summary>Decodes a whole file, and normalizes its line breaks to LF.</summary>
+    /// <exception cref="TextException">It is not valid text.</exception>
+    public static string Decode(byte[] bytes)
+    {
+        var encoding = EncodingOf(bytes);
+        string text;
+        try
+        {
+            text = encoding.GetString(bytes);
+        }
+        catch (DecoderFallbackException fault)
+        {
+            var before = Encoding.GetEncoding(encoding.CodePage).GetString(bytes, 0, fault.Index);
+            throw new TextException(LineAfter(before), NotText);
+        }
+
+        // UTF-16 without a byte-order mark can be valid UTF-8, but then it has zero bytes.
+        var zero = text.IndexOf('\0', StringComparison.Ordinal);
+        if (zero >= 0)
+        {
+            throw new TextException(LineAfter(text[..zero]), NotText);
+        }
+
+        // Concatenated files have a byte-order mark at the start of each part.
+        return WithLineFeeds(text).TrimStart('\uFEFF').Replace("\n\uFEFF", "\n", StringComparison.Ordinal);
+    }
+
     /// <summary>
-    /// Decodes a text. Windows-1252 is assumed only if it is plausible: Western letters, at most two in a row. Anything
-    /// may follow a <c>#</c>.
+    /// Converts a large file to UTF-8 while it is read. A read throws a <see cref="DecoderFallbackException"/> for
+    /// invalid UTF-16. UTF-8 passes unchanged, so check each line with <see cref="IsUtf8"/>.
     /// </summary>
-    /// <exception cref="TextException">It is not text, or its encoding is ambiguous.</exception>
-    public static string Decode(byte[] bytes) => Decode(bytes, static (lines, line) =>
+    /// <param name="head">The first bytes of <paramref name="file"/>, which still begins with them.</param>
+    internal static Stream AsUtf8(byte[] head, Stream file)
     {
-        var said = line.Split('#')[0];
-        if (!Ascii.IsValid(said))
-        {
-            lines.RequireOneEncoding();
-        }
-
-        if (lines.IsGuess && !IsWestern(said))
-        {
-            throw new TextException(
-                lines.Number, "it is not UTF-8, and its encoding cannot be detected; save the file as UTF-8");
-        }
-    });
-
-    /// <param name="bytes">The contents of the file.</param>
-    /// <param name="check">Checks each line, and throws if it does not accept a guessed encoding.</param>
-    internal static string Decode(byte[] bytes, Action<TextLines, string> check)
-    {
-        using var stream = new MemoryStream(bytes);
-        var (lines, text) = (new TextLines(stream, int.MaxValue), new StringBuilder(bytes.Length));
-        while (lines.TryRead(out var read))
-        {
-            // Concatenated files have a byte-order mark at the start of each part.
-            var line = Encoding.UTF8.GetString(read).TrimStart('\uFEFF');
-            check(lines, line);
-            text.Append(line).Append(lines.End.Length > 0 ? "\n" : "");
-        }
-
-        return text.ToString();
+        var encoding = EncodingOf(head);
+        return encoding is UTF8Encoding ? file : Encoding.CreateTranscodingStream(file, encoding, Encoding.UTF8);
     }
 
-    private static bool IsWestern(string line)
-    {
-        var inARow = 0;
-        foreach (var letter in line)
-        {
-            inARow = char.IsAscii(letter) ? 0 : inARow + 1;
-            if (inARow > 2 || (inARow > 0 && letter is not (>= 'À' and <= 'ÿ')))
-            {
-                return false;
-            }
-        }
+    /// <summary>Whether a line is valid UTF-8 without zero bytes, which UTF-16 without a mark would have.</summary>
+    internal static bool IsUtf8(ReadOnlySpan<byte> line) => Utf8.IsValid(line) && !line.Contains((byte)0);
 
-        return true;
+    /// <exception cref="TextException">The line fails <see cref="IsUtf8"/>.</exception>
+    internal static void RequireUtf8(ReadOnlySpan<byte> line, int number)
+    {
+        if (!IsUtf8(line))
+        {
+            throw new TextException(number, NotText);
+        }
     }
+
+    private static Encoding EncodingOf(byte[] head)
+    {
+        using var reader = new StreamReader(new MemoryStream(head), detectEncodingFromByteOrderMarks: true);
+        reader.Peek();
+
+        // The reader's own instance replaces invalid bytes.
+        return Encoding.GetEncoding(
+            reader.CurrentEncoding.CodePage, EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);
+    }
+
+    /// <summary><see cref="string.ReplaceLineEndings()"/> would also replace form feeds and U+2028 in values.</summary>
+    private static string WithLineFeeds(string text) =>
+        text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+
+    private static int LineAfter(string text) => WithLineFeeds(text).AsSpan().Count('\n') + 1;
 }

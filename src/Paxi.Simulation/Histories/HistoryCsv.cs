@@ -1,5 +1,7 @@
 using System.Globalization;
+using System.Text;
 using System.Text.RegularExpressions;
+using CsvHelper;
 using Paxi.Actors.Configuration;
 using Paxi.TestKit.Histories;
 
@@ -24,47 +26,88 @@ internal sealed partial class HistoryCsv
 
     private static readonly string[] Names = Form.Split(',');
 
-    private readonly SeparatedValues _rows = new(HistoryFile.LongestLine);
-
     /// <summary>The column index of each of <see cref="Names"/>.</summary>
     private int[] _columns = [0, 1, 2, 3, 4];
     private int _width = Names.Length;
     private bool _isFirst = true;
 
-    public bool HasKeys => _columns[0] >= 0;
+    private bool HasKeys => _columns[0] >= 0;
 
-    /// <summary>Distinguishes a record from a comment, since a key may start with the comment character.</summary>
-    public static bool EndsWithTimes(string line) => Times().IsMatch(line);
-
-    /// <summary>The operation that ends with this line, without its client; null when there is none.</summary>
-    public Operation? Read(string line, string end, int number)
+    /// <returns>The history, and false if the file has no key column.</returns>
+    public static (History History, bool HasKeys) Read(Stream utf8)
     {
-        if (!_rows.IsOpen
-            && ((line.StartsWith('#') && !EndsWithTimes(line))
-                || (!HasKeys && line.StartsWith("PerSecond ", StringComparison.Ordinal))))
+        // Comments may have any quotes, so the reader only reports wrong ones, and does not throw.
+        var malformedLine = long.MaxValue;
+        var options = new CsvReaderOptions
         {
-            return null;
+            HasHeader = false,
+            TrimWhitespace = true,
+            TrackLineNumbers = true,
+            MaxRecordSize = HistoryFile.LongestLine,
+            OnMalformedRecord = record => malformedLine = record.LineNumber,
+        };
+        using var rows = CsvReader.Create(utf8, options, leaveOpen: true);
+        var csv = new HistoryCsv();
+        var operations = new List<Operation>();
+        while (rows.Read())
+        {
+            var number = (int)rows.LineNumber;
+            TextFile.RequireUtf8(rows.RawRecord, number);
+            if (csv.IsComment(rows.RawRecord))
+            {
+                continue;
+            }
+
+            if (number == malformedLine)
+            {
+                throw new HistoryException(
+                    number, "a \" is misplaced or never closed; quote the whole field, and write a \" in it as \"\"");
+            }
+
+            string[] fields = [.. Enumerable.Range(0, rows.FieldCount).Select(rows.GetString)];
+
+            // Concatenated files have a byte-order mark at the start of each part.
+            fields[0] = fields[0].TrimStart('\uFEFF');
+            if (csv.ReadRow(fields, rows.Separator, number) is { } operation)
+            {
+                operations.Add(operation);
+            }
         }
 
-        if (_rows.Separator is null && Times().Match(line) is { Success: true } times)
+        return (History.FromValidated(csv.Finish(operations), checkClients: false), csv.HasKeys);
+    }
+
+    private bool IsComment(ReadOnlySpan<byte> row)
+    {
+        // An open quote has joined several lines, which must not be dropped silently.
+        if (row.ContainsAny("\r\n"u8))
         {
-            // Use the separator between the two times, because another one may be more frequent in the values.
-            _rows.Separator = times.Groups["separator"].Value[0];
+            return false;
         }
 
-        if (_rows.Add(line, end, number) is not { } fields)
+        // A key may start with the comment character too.
+        return row.StartsWith("#"u8)
+            ? !EndsWithTimes().IsMatch(Encoding.UTF8.GetString(row))
+            : !HasKeys && row.StartsWith("PerSecond "u8);
+    }
+
+    /// <summary>The operation of a row, without its client; null for an empty row or a header.</summary>
+    private Operation? ReadRow(string[] fields, char separator, int number)
+    {
+        if (fields.All(static field => field.Length == 0))
         {
             return null;
         }
 
         var isFirst = _isFirst;
         _isFirst = false;
-        if (TryHeading(fields))
+        if (TryHeading(fields, number))
         {
             return null;
         }
 
-        if (isFirst && fields is [_, _, var start, var last] && start.Contains('.') && last.Contains('.'))
+        if (isFirst && fields is [_, _, var start, var last]
+            && start.ContainsAny('.', ',') && last.ContainsAny('.', ','))
         {
             (_columns, _width) = ([-1, 0, 1, 2, 3], 4);
         }
@@ -73,16 +116,18 @@ internal sealed partial class HistoryCsv
         if (fields.Length < _width || Array.FindLastIndex(fields, static field => field.Length > 0) >= _width)
         {
             string expected = isFirst ? $"a JSON object or {Form}" : HasKeys ? Form : KeylessForm;
-            throw new HistoryException(_rows.Line, $"{fields.Length} fields; expected {expected}");
+            string hint = separator == ','
+                ? ""
+                : $". The detected separator is '{separator}'; to use commas, add the first line sep=,";
+            throw new HistoryException(number, $"{fields.Length} fields; expected {expected}{hint}");
         }
 
-        return ToOperation(fields, _rows.Line);
+        return ToOperation(fields, number);
     }
 
     /// <summary>All operations of the file, with clients.</summary>
-    public List<Operation> Finish(List<Operation> operations)
+    private List<Operation> Finish(List<Operation> operations)
     {
-        _rows.Finish();
         if (EndsWithTotals(operations))
         {
             throw new HistoryException(
@@ -120,7 +165,7 @@ internal sealed partial class HistoryCsv
     /// <summary>
     /// Parses a header row. Columns may be in any order, or unnamed like the index that pandas and R write.
     /// </summary>
-    private bool TryHeading(string[] fields)
+    private bool TryHeading(string[] fields, int number)
     {
         int Column(string name) =>
             Array.FindIndex(fields, field => field.Equals(name, StringComparison.OrdinalIgnoreCase));
@@ -132,7 +177,7 @@ internal sealed partial class HistoryCsv
         if (fields.Where((field, index) => field.Length > 0 && !columns.Contains(index)).FirstOrDefault() is { } other)
         {
             throw new HistoryException(
-                _rows.Line, $"unexpected column {Operation.Quote(other)}; expected {Form} and no others");
+                number, $"unexpected column {Operation.Quote(other)}; expected {Form} and no others");
         }
 
         (_columns, _width) = (columns, columns.Max() + 1);
@@ -213,7 +258,7 @@ internal sealed partial class HistoryCsv
     private static partial Regex Totals();
 
     [GeneratedRegex(
-        """[,;\t|][ \t]*"?[-+]?\d[\d.]*"? *(?<separator>[,;\t|])[ \t]*"?[-+]?\d[\d.]*"?[ ,;\t|]*$""",
+        """[,;\t|][ \t]*"?[-+]?\d[\d.]*"? *[,;\t|][ \t]*"?[-+]?\d[\d.]*"?[ ,;\t|]*$""",
         RegexOptions.RightToLeft)]
-    private static partial Regex Times();
+    private static partial Regex EndsWithTimes();
 }

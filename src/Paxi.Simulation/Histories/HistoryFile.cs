@@ -1,8 +1,10 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using CsvHelper;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
+using Paxi.Remoting.Text;
 using Paxi.Simulation.Histories;
 
 namespace Paxi.TestKit.Histories;
@@ -14,6 +16,9 @@ namespace Paxi.TestKit.Histories;
 public static class HistoryFile
 {
     private const int InitialBuffer = 1 << 18;
+
+    /// <summary>How much of a file decides its encoding and its format.</summary>
+    private const int HeadBytes = 1 << 16;
 
     /// <summary>The longest line that is read, in bytes; a transaction of many large values still fits.</summary>
     public const int LongestLine = 64 << 20;
@@ -27,19 +32,9 @@ public static class HistoryFile
         return Read(file);
     }
 
-    /// <summary>Reads text to its end, in the encodings of <see cref="TextLines"/>.</summary>
+    /// <summary>Reads text to its end, in UTF-8 or in UTF-16 with a byte-order mark.</summary>
     /// <exception cref="HistoryException">A line is malformed, or the operations cannot be a history.</exception>
-    public static History Read(Stream stream) => WithKeys(Parse(parser => AddLines(parser, stream)));
-
-    /// <summary>Reads text to its end.</summary>
-    /// <exception cref="HistoryException">A line is malformed, or the operations cannot be a history.</exception>
-    public static History Read(TextReader reader) => WithKeys(Parse(parser =>
-    {
-        for (int number = 1; reader.ReadLine() is { } line; number++)
-        {
-            parser.Add(Encoding.UTF8.GetBytes(line), "\n", number, isGuess: false);
-        }
-    }));
+    public static History Read(Stream stream) => WithKeys(Parse(stream));
 
     /// <summary>
     /// Reads a file that may lack keys, as that of Paxi's benchmark does. All operations then get the same key.
@@ -48,7 +43,7 @@ public static class HistoryFile
     internal static (History History, bool HasKeys) ReadAny(string path)
     {
         using FileStream file = Open(path);
-        return Parse(parser => AddLines(parser, file));
+        return Parse(file);
     }
 
     /// <summary>Writes a history to a file as JSON Lines, in its order.</summary>
@@ -80,28 +75,30 @@ public static class HistoryFile
     private static FileStream Open(string path) =>
         new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
 
-    private static void AddLines(HistoryParser parser, Stream stream)
-    {
-        var lines = new TextLines(stream, LongestLine);
-        while (lines.TryRead(out ReadOnlySpan<byte> line))
-        {
-            // Values are only compared, so the code page does not matter as long as there is one.
-            lines.RequireOneEncoding();
-            parser.Add(line, lines.End, lines.Number, lines.IsGuess);
-        }
-    }
-
-    private static (History History, bool HasKeys) Parse(Action<HistoryParser> addLines)
+    private static (History History, bool HasKeys) Parse(Stream stream)
     {
         try
         {
-            var parser = new HistoryParser();
-            addLines(parser);
-            return (parser.Finish(), parser.HasKeys);
+            var (mark, stored) = StreamHead.Peek(stream, HeadBytes, leaveOpen: true);
+            var (head, utf8) = StreamHead.Peek(TextFile.AsUtf8(mark, stored), HeadBytes, leaveOpen: false);
+            using (utf8)
+            {
+                return HistoryJsonLines.Begins(head) ? (HistoryJsonLines.Read(utf8), true) : HistoryCsv.Read(utf8);
+            }
         }
         catch (TextException fault)
         {
             throw new HistoryException(fault.Line, fault.Problem);
+        }
+        catch (DecoderFallbackException)
+        {
+            throw new HistoryException(0, TextFile.NotText);
+        }
+        catch (CsvFormatException fault)
+        {
+            // The readers' options leave the size of a record as the only cause.
+            throw new HistoryException(
+                (int)fault.LineNumber, $"a record has more than {LongestLine} bytes; check its quotes and line breaks");
         }
     }
 

@@ -12,8 +12,6 @@ internal sealed class HistoryJson
     private const string Kinds = "get, set, cas, delete or txn";
     private const string Names = "client, op, key, value, expected, result, swapped, ok, start, end, ops";
 
-    private static readonly UTF8Encoding StrictEncoding = new(false, throwOnInvalidBytes: true);
-
     private readonly string?[] _texts = new string?[CachedTexts];
 
     [Flags]
@@ -40,7 +38,7 @@ internal sealed class HistoryJson
         SkipValidation = true,
     };
 
-    /// <summary>Reads a line and validates it.</summary>
+    /// <summary>Reads a line of valid UTF-8, and validates the operation.</summary>
     public Operation Read(ReadOnlySpan<byte> line, int number)
     {
         var reader = new Utf8JsonReader(line);
@@ -314,22 +312,10 @@ internal sealed class HistoryJson
         ref string? cached = ref _texts[(hash ^ (hash >> 15)) & (CachedTexts - 1)];
         if (cached is null || !Ascii.Equals(bytes, cached))
         {
-            cached = Strict(bytes);
+            cached = Encoding.UTF8.GetString(bytes);
         }
 
         return cached;
-    }
-
-    private static string Strict(ReadOnlySpan<byte> bytes)
-    {
-        try
-        {
-            return StrictEncoding.GetString(bytes);
-        }
-        catch (DecoderFallbackException error)
-        {
-            throw new InvalidOperationException(error.Message, error);
-        }
     }
 
     private static HistoryException Wrong(ref Utf8JsonReader reader, Fields field, int number) =>

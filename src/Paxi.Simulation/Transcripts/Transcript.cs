@@ -41,7 +41,7 @@ internal static class Transcript
     /// Runs the file. Returns null if every output matches or was regenerated, and otherwise a description of the
     /// difference.
     /// </summary>
-    /// <exception cref="TextException">It is not text, or its encoding is ambiguous.</exception>
+    /// <exception cref="TextException">It is not valid text.</exception>
     public static string? Check(string path, Func<string, IProtocol> find)
     {
         var expected = TranscriptFile.Trimmed(TextFile.Read(path));

@@ -36,18 +36,21 @@ public class RegionMatrixTests
 
     [Theory]
     [InlineData(",A,B\nA,0,10\nB,11,0", "A to B is 10 ms, but B to A is 11 ms")]
-    [InlineData(",A,B\nA,0,10", "the column 'B' has numbers, but no line has that name")]
+    [InlineData(",A,B\nA,0,10", "no line is for the column 'B'")]
+    [InlineData(",A,B", "it has only one line")]
+    [InlineData(",A,B\nA,0,\"10\nB,10,0", "line 2: a \" is misplaced or never closed")]
+    [InlineData("A,B\nA,0,10\nB,10,0", "line 1: it must name the region of each column after the first")]
     [InlineData(",A,B\nA,0,10\nC,10,0", "line 3 is for 'C', which the first line does not name")]
     [InlineData(",A,B\nA,0,10\nB,10,0\nA,0,10", "line 4 is a second line for 'A'")]
     [InlineData(",A,B\nA,0,\nB,10,0", "line 2: the round trip from A to B is empty")]
-    [InlineData(",A,B\nA,0,10,5\nB,10,0", "line 2 has '5' in a column without a region")]
+    [InlineData(",A,B\nA,0,10,5\nB,10,5,0", "write decimals with a point")]
     [InlineData(",A,B\nA,0,x\nB,1,0", "'x' is not a round-trip time")]
     [InlineData(",A,B\nA,1,10\nB,10,0", "A to A is 1 ms")]
-    [InlineData(",A,A\nA,0,10\nA,10,0", "with distinct names")]
+    [InlineData(",A,A\nA,0,0", "with distinct names")]
     [InlineData("", "the file is empty")]
     [InlineData(
         ";A;B\nA;0;1.234\nB;1.234;0", "line 2: '1.234' is ambiguous: it may have a decimal or a thousands separator")]
-    [InlineData("Round trips\n,A,B\nA,0,1\nB,1,0", "it begins with 'Round trips'")]
+    [InlineData("Round trips\n,A,B\nA,0,1\nB,1,0", "delete any title above it")]
     [InlineData(",é,B\ne\u0301,0,1\nB,1,0", "has a combining accent")]
     public void BadCsvIsOneLine(string text, string expected)
     {
@@ -57,7 +60,7 @@ public class RegionMatrixTests
     }
 
     [Theory]
-    [InlineData("m.csv", "sep=;\r\n;Zürich;B\r\nZürich;0;20,5\r\nB;20,5;0\r\n;;", 28591)]
+    [InlineData("m.csv", "sep=;\r\n;Zürich;B\r\nZürich;0;20,5\r\nB;20,5;0\r\n;;", 65001)]
     [InlineData("m.txt", "ms\tZürich\tB\rB\t20.5\t0\rZürich\t0\t20.5", 1200)]
     [InlineData("m.csv", "\"\",\"Zürich\",\"B\"\n\"Zürich\",\"0\",\"20.5\"\n\"B\",\"20.5\",\"0\"", 65001)]
     [InlineData("M.HOCON", "{ regions = [Zürich, B], rtt { Zürich { B = 20.5 }, } }", 1200)]
@@ -79,11 +82,12 @@ public class RegionMatrixTests
 
     [Theory]
     [InlineData(",east,west\neast,,10\nwest,10,")]
-    [InlineData("east,west\neast,-,10\nwest,10,-")]
-    [InlineData("east,west\neast,,0,10\nwest,10,0")]
+    [InlineData("ms,east,west\nwest,10,-\neast,-,10")]
     [InlineData("ms,east,west,note\neast,0,10,measured twice\nwest,10,0,")]
     [InlineData(",EAST,WEST\neast,0,10\nwest,10,0")]
-    [InlineData("east,,west\n0,east,10\n10,west,0")]
+    [InlineData(";;;;\n;;east;west;\n;east;0;10,0;\n;;;;\n;west;10,0;0;")]
+    [InlineData("# Measured in May, June, and \"July\".\n|east|west\neast|0|10\nwest|10|0")]
+    [InlineData("\teast\twest\neast\t\t10\nwest\t10\t")]
     public void ATableIsReadAsPeopleLayItOut(string text)
     {
         var matrix = RegionMatrix.FromCsv("x.csv", text);

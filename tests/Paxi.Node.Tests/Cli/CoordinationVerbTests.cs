@@ -200,7 +200,6 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     [InlineData("utf-8", true, "\n")]
     [InlineData("utf-8", false, "\r")]
     [InlineData("utf-16", true, "\r\n")]
-    [InlineData("utf-16", false, "\n")]
     [InlineData("utf-16BE", true, "\r")]
     public async Task An_export_is_read_as_editors_and_shells_save_it(string encoding, bool hasMark, string lineEnd)
     {

@@ -109,11 +109,9 @@ public sealed class ExportFormTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("28B52FFD", "compressed with zstd")]
-    [InlineData("FD377A585A00", "compressed with xz")]
-    [InlineData("425A6839", "compressed with bzip2")]
-    [InlineData("04224D18", "compressed with lz4")]
-    [InlineData("504B0304", "a zip archive")]
+    [InlineData("28B52FFD", "decompress it if its format is not gzip")]
+    [InlineData("7B0022007000", "line 1: it is neither UTF-8 nor UTF-16 with a byte-order mark; save the file")]
+    [InlineData("FFFE7B0000D82200", "its UTF-16 text is damaged")]
     [InlineData("00000000000000000400000000000000EDDA0CED02000000" + "0000000000000000", "etcd database is truncated")]
     public async Task Another_kind_of_file_is_named(string head, string error)
     {

@@ -13,23 +13,17 @@ public sealed class SavedConfigurationTests : ConfigurationFiles
     [InlineData("\r")]
     public void Every_form_of_Unicode_names_the_same_directory(string end)
     {
-        foreach (var encoding in new[] { Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode, new UnicodeEncoding(false, false) })
+        foreach (var encoding in new[] { Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode })
         {
             Assert.EndsWith("dätä", Saved($"data = dätä # here{end}admin = on", encoding).DataDirectory, StringComparison.Ordinal);
         }
     }
 
-    [Fact]
-    public void A_code_page_may_stand_in_comments() =>
-        Assert.True(Saved("# für alle\nquorum { q1 = 2 } // größer\n, admin = on # ä", Encoding.Latin1).Admin);
-
     [Theory]
     [InlineData("data = dätä")]
-    [InlineData("data = \"#ä\"")]
-    [InlineData("data = \"\"\"ä\"\"\"")]
-    [InlineData("include \"ä.hocon\"")]
-    public void A_code_page_names_no_directory(string line) => Assert.EndsWith(
-        "saved.hocon:2: this line has a character that is not UTF-8, and its encoding cannot be detected; save the file as UTF-8",
+    [InlineData("# für alle")]
+    public void A_code_page_is_refused_with_its_line(string line) => Assert.EndsWith(
+        $"saved.hocon:2: {TextFile.NotText}",
         Assert.Throws<ConfigurationException>(() => Saved(line, Encoding.Latin1)).Message, StringComparison.Ordinal);
 
     [Theory]

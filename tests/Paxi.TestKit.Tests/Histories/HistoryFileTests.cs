@@ -62,6 +62,8 @@ public class HistoryFileTests
         { "k,a,,0", "line 2: 4 fields; expected key,input,output,start,end" },
         { "k,a,,zero,1", "line 2: start is 'zero'; expected an integer number of nanoseconds" },
         { "k,a,,0,", "line 2: end is ''; expected an integer number of nanoseconds" },
+        { "k,\"a\"b,,2,3", "line 2: a \" is misplaced or never closed" },
+        { "# a,\"b\nk,,a,2,3", "line 2: a \" is misplaced or never closed" },
         { "k,a,,5,4", "line 2: the end 4 is before the start 5" },
     };
 
@@ -116,7 +118,7 @@ public class HistoryFileTests
     [Fact]
     public void Keys_and_values_may_hold_anything()
     {
-        string[] texts = ["", " ", "\"\\\u0000\n", "null", "長い", "\ud83d\ude00", new string('x', 1 << 20)];
+        string[] texts = ["", " ", "\"\\\u0000\n", "null", "長い", "\ud83d\ude00", "\uFFFD", new string('x', 1 << 20)];
         var history = new History(texts.Select((text, index) => Set(index, text, text, 0, 10)));
         var stream = new MemoryStream();
         HistoryFile.Write(stream, history);
@@ -131,7 +133,6 @@ public class HistoryFileTests
         byte[] bytes = [0xEF, 0xBB, 0xBF, .. Encoding.UTF8.GetBytes($"{Set1}\r\n\r\n  {second}  ")];
         History history = HistoryFile.Read(new MemoryStream(bytes));
         Assert.Equal([1, 3], history.Operations.Select(static operation => operation.Line));
-        Assert.Equal(2, HistoryFile.Read(new StringReader(Set1 + "\r\n" + second)).Operations.Count);
     }
 
     [Fact]
@@ -142,6 +143,19 @@ public class HistoryFileTests
         {
             Assert.Equal(50, HistoryFile.Read(new Trickle(bytes, piece)).Operations.Count);
         }
+    }
+
+    [Theory]
+    [InlineData("{")]
+    [InlineData("k,\"")]
+    [Trait("Category", "medium")]
+    public void A_record_has_a_size_limit(string start)
+    {
+        byte[] bytes = new byte[3 * HistoryFile.LongestLine];
+        Array.Fill(bytes, (byte)'x');
+        Encoding.UTF8.GetBytes("\n" + start, bytes);
+        var fault = Assert.Throws<HistoryException>(() => HistoryFile.Read(new MemoryStream(bytes)));
+        Assert.StartsWith("line 2: a record has more than", fault.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -38,12 +38,13 @@ public sealed class SavedHistoryTests : IDisposable
     [InlineData("# recorded today\n" + Json + "\n// the end")]
     [InlineData("\"k\";\"café\";\"\";\"0\";\"1\"\n;;;;\nk;cafè;;2;3;;\nk;;café;4;5")]
     [InlineData("\tStart\tEnd\tKey\tInput\tOutput\n0\t0\t1\tk\tcafé\t\n1\t2\t3\tk\tcafè\t\n2\t4\t5\tk\t\tcafé")]
-    [InlineData("# a, b\n#k,a;b;c;d;e;café,,0,1\n#k,a;b;c;d;e;cafè,,2,3\n#k,,a;b;c;d;e;café,4,5")]
+    [InlineData("# a, b\n#k,a;café,,0,1\n#k,a;cafè,,2,3\n#k,,a;café,4,5")]
     [InlineData("k,\"a,\ncafé\",,0,1\nk,\"a,\ncafè\",,2,3\nk,,\"a,\ncafé\",4,5")]
     public void The_verdict_is_the_same_however_the_file_is_saved(string stale)
     {
         var good = stale.Remove(stale.LastIndexOf('é'), 1).Insert(stale.LastIndexOf('é'), "è");
-        foreach (var encoding in new[] { new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, new UnicodeEncoding(true, false), Encoding.Latin1 })
+        Encoding[] encodings = [new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode];
+        foreach (var encoding in encodings)
         {
             foreach (var end in new[] { "\n", "\r\n", "\r" })
             {
@@ -59,6 +60,8 @@ public sealed class SavedHistoryTests : IDisposable
     [InlineData("k,\"a\r\nb\",,0,1\nk,,\"a\nb\",2,3", 1)]
     [InlineData("k,a,,0,9223372036854775807\nk,,,2,3\nk,,a,4,5", 0)]
     [InlineData("k,a,,0,1\nk,,a,2,3\ntotal,,,4,5", 0)]
+    [InlineData("# say \"a\", twice\nk,a,,0,1\n\uFEFFk,,a,2,3", 0)]
+    [InlineData("sep=,\nk,a;b;c;d;e;f,,0,1\nk,,a;b;c;d;e;f,2,3", 0)]
     [InlineData(Benchmark, 0)]
     public void Values_are_what_the_file_says(string text, int status) => Assert.Equal(status, Check(text, Encoding.UTF8));
 
@@ -78,9 +81,13 @@ public sealed class SavedHistoryTests : IDisposable
     [InlineData("key,input,output,start,end,ok\nk,a,,0,1,false", "line 1: unexpected column \"ok\"")]
     [InlineData("k,a,,0,1\nk,,a,2,3\nTotal,,,2,4", "line 3: this looks like a row of totals")]
     [InlineData("key;input;output;start;end\nSumme;0;0;0;0", "line 2: this looks like a row of totals")]
-    [InlineData("k,é,,0,1\nk,,Ã©,2,3", "line 1: it is not UTF-8, but line 2 is")]
-    [InlineData("""{"client":1,"op":"cas","key":"k","value":"é","expected":"\u00e9","ok":null,"start":0}""",
-        "line 1: this line is not UTF-8, and the file")]
+    [InlineData("k,a,,0,1\nk,,é,2,3", "line 2: it is neither UTF-8 nor UTF-16 with a byte-order mark; save")]
+    [InlineData("k,a;b;c;d;e;f,,0,1",
+        "line 1: 6 fields; expected a JSON object or key,input,output,start,end. The detected separator is ';'")]
+    [InlineData(Json, "line 1: it is neither UTF-8 nor")]
+    [InlineData("\"\0k\0\"\0,\0", "line 1: it is neither UTF-8 nor")]
+    [InlineData("\u00FF\u00FEk\0\0\u00D8,\0", "it is neither UTF-8 nor")]
+    [InlineData("55;;0,001;1,002\n;55;1,1;1,2", "line 1: start is '0,001'; expected seconds, such as 1.5")]
     public void What_gives_no_verdict_says_why(string text, string cause)
     {
         Assert.Equal(CheckCommand.BadFile, Check(text, Encoding.Latin1));
