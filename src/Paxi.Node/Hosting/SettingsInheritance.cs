@@ -14,7 +14,7 @@ namespace Paxi.Node.Hosting;
 /// <param name="saved">What this node has saved in its previous run; null at its first start.</param>
 internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? saved, NodeConsole output)
 {
-    /// <summary>Returns the offer with only the settings that this node adds to its own.</summary>
+    /// <summary>Returns the offer without the settings that this node does not inherit.</summary>
     /// <param name="offer">A peer's answer or the saved description, which must include an epoch.</param>
     /// <exception cref="ConfigurationException">An offered setting has an invalid value.</exception>
     public ClusterInfo Apply(ClusterInfo offer)
@@ -30,16 +30,17 @@ internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? save
         var agreedKeys = protocol.Settings.Agreed.Select(protocol.Settings.PathOf)
             .Concat(agreed.All.Select(static setting => setting.Key)).ToHashSet();
         string[] ownKeys = [.. SharedSettings.KeysIn(own.Section, protocol.Settings.Name)];
-        var absent = offer.Settings.RemoveRange(ownKeys);
-        var kept = KeepSaved([.. agreedKeys, .. ownKeys]);
-        var settings = kept.AddRange(
-            absent.Where(setting => agreedKeys.Contains(setting.Key) && !IsReset(setting.Key, offer, agreed)));
-        foreach (var (key, value) in absent.RemoveRange(settings.Keys))
+
+        // The start compares the file with these, so they stay in the offer even if the file sets them.
+        var required = offer.Settings.Where(setting => agreedKeys.Contains(setting.Key))
+            .Where(setting => ownKeys.Contains(setting.Key) || !IsReset(setting.Key, offer, agreed));
+        var settings = KeepSaved([.. agreedKeys, .. ownKeys]).AddRange(required);
+        foreach (var (key, value) in offer.Settings.RemoveRange([.. settings.Keys, .. ownKeys]))
         {
             output.Line($"{LineOf(key, value)} is not inherited. To use it, add that line to this node's file.");
         }
 
-        return offer with { Settings = settings, InheritedKeys = [.. settings.Keys] };
+        return offer with { Settings = settings, InheritedKeys = [.. settings.Keys.Except(ownKeys)] };
     }
 
     private static string LineOf(string key, string value)

@@ -45,6 +45,18 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
         Assert.Empty(_output.Lines);
     }
 
+    [Fact]
+    public void The_offer_keeps_the_settings_that_the_start_compares_with_the_file()
+    {
+        StartAll(All, All);
+        var own = MachineSettings.Load(FileOf(2), SettingsOverrides.None);
+
+        var offer = new SettingsInheritance(own, _saved[2], _output).Apply(_saved[2]);
+
+        Assert.Equal(s_agreedKeys, offer.Settings.Keys);
+        Assert.Empty(offer.InheritedKeys);
+    }
+
     [Theory]
     [InlineData("123")]
     [InlineData("321")]
