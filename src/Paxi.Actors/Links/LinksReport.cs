@@ -55,7 +55,6 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
         }
 
         yield return (StatusKeys.Mismatched, MismatchedVoters(now));
-        yield return (StatusKeys.Active, local.Guard?.Active(now) ?? []);
         yield return (StatusKeys.Unavailable, unavailable);
     }
 }

@@ -131,7 +131,7 @@ public sealed record ReplicaContext
     /// </summary>
     public string LogName { get; init; } = "";
 
-    // Only the replica uses the following members. The public ones are hidden, and stay public for compatibility.
+    // Only the replica uses the following members.
 
     /// <summary>How a replica without an epoch starts; null if the epoch has taken effect here.</summary>
     internal FirstStart? FirstStart { get; init; }

@@ -47,7 +47,6 @@ internal static class StatusParser
     private static LinksStatus ParseLinks(Role links) => new(
         HasAnswered: links.Exists,
         Hears: links.List<ReplicaId>(StatusKeys.Hears),
-        Active: links.Ids(StatusKeys.Active),
         Unavailable: links.Ids(StatusKeys.Unavailable),
         Awaited: links.Ids(StatusKeys.Awaited),
         WithoutKeys: links.Ids(StatusKeys.WithoutKeys),

@@ -5,8 +5,7 @@ namespace Paxi.Core.Status;
 
 /// <summary>A replica's connections to the other voters.</summary>
 /// <param name="HasAnswered">False if the links were too busy to report their status.</param>
-/// <param name="Hears">The voters whose keepalives arrive, and the replica itself. Null without keepalives.</param>
-/// <param name="Active">The voters that have sent a message recently.</param>
+/// <param name="Hears">The voters whose keepalives arrive, and the replica itself. Null at a non-voter.</param>
 /// <param name="Unavailable">The voters that are not connected or cannot vote.</param>
 /// <param name="Awaited">The voters whose first answer may still be on its way.</param>
 /// <param name="WithoutKeys">The voters that have reported that they own no key, which may include the replica.</param>
@@ -16,7 +15,7 @@ namespace Paxi.Core.Status;
 /// <param name="Duplicates">The other processes that use a peer's ID. An address is null if it is unknown.</param>
 /// <param name="HasDiverged">Whether the replica's history may differ from that of other voters.</param>
 internal sealed record LinksStatus(
-    bool HasAnswered, ImmutableArray<ReplicaId>? Hears, ImmutableArray<ReplicaId> Active,
+    bool HasAnswered, ImmutableArray<ReplicaId>? Hears,
     ImmutableArray<ReplicaId> Unavailable, ImmutableArray<ReplicaId> Awaited, ImmutableArray<ReplicaId> WithoutKeys,
     ImmutableArray<ReplicaId> Ahead, ImmutableArray<ReplicaId> Mismatched, string? Difference,
     ImmutableArray<(ReplicaId Id, string? Address)> Duplicates, bool HasDiverged);
