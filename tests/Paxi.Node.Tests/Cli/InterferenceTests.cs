@@ -167,7 +167,7 @@ public sealed class InterferenceTests
     }
 
     private static Task<Reply> TimedOut(Outcome outcome) =>
-        Task.FromResult(new Reply { Outcome = outcome, Error = "timed out" });
+        Task.FromResult(new Reply { Outcome = outcome, FailureKind = FailureKind.TimedOut, Error = "timed out" });
 
     private static Task<Reply> Denied() => Task.FromResult(
         new Reply { Outcome = Outcome.Failed, FailureKind = FailureKind.PermissionDenied, Error = "denied" });

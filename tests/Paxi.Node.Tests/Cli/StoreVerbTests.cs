@@ -21,7 +21,8 @@ public sealed class StoreVerbTests : CommandLineSpec
         Leader = new ReplicaId(1, 2),
     };
 
-    private static readonly Reply Failed = new() { Outcome = Outcome.Failed, Error = "overloaded" };
+    private static readonly Reply Failed =
+        new() { Outcome = Outcome.Failed, FailureKind = FailureKind.Overloaded, Error = "overloaded" };
 
     private static readonly Reply Unknown = new() { Outcome = Outcome.Unknown, Error = "no answer within 10 s" };
 

@@ -171,7 +171,8 @@ internal sealed class FakeStore : ReceiveActor
 
     public FakeStore()
     {
-        Receive<KeyCommand>(command => command.Key == "fails", _ => Sender.Tell(new Reply { Outcome = Outcome.Failed, Error = "overloaded" }));
+        Receive<KeyCommand>(command => command.Key == "fails", _ => Sender.Tell(
+            new Reply { Outcome = Outcome.Failed, FailureKind = FailureKind.Overloaded, Error = "overloaded" }));
         Receive<KeyCommand>(command => command.Key == "unknown", _ => Sender.Tell(new Reply { Outcome = Outcome.Unknown, Error = "no answer in 10 s" }));
         Receive<KeyCommand>(command => command.Key == "silent", _ => { });
         Receive<KeyCommand>(command => command.Key == "mode", command => Sender.Tell(Done(Encoding.UTF8.GetBytes(command.Mode?.ToString() ?? "none"))));
