@@ -40,8 +40,6 @@ internal sealed class LeaseClients : IExtension, IDisposable
         system.RegisterOnTermination(Dispose);
     }
 
-    public CancellationToken Terminated => _terminated.Token;
-
     private bool HasEmbeddedPaxi => _system.Settings.Config.HasPath("paxi.address");
 
     public static LeaseClients Of(ExtendedActorSystem system) => system.WithExtension<LeaseClients, Provider>();

@@ -1,6 +1,5 @@
 using System.Text;
 using Akka.Coordination;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Client.KeyLocks;
 using Paxi.Client.WatchesAndLeases;
@@ -14,7 +13,7 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
 {
     private readonly KeyLock _keys = new(name);
     private readonly byte[] _owner = Encoding.UTF8.GetBytes(settings.OwnerName);
-    private volatile LockSighting? _seen;
+    private LockSighting? _seen;
     private Conditional[] _cleanup = [];
     private bool _hasWritten;
 
@@ -22,7 +21,8 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
     {
         var view = new LockView(_keys, locks.Clock, _seen);
         var timeToLive = settings.TimeoutSettings.HeartbeatTimeout;
-        var acquisition = new LockAcquisition(view, LeaseRenewer.NewId(), timeToLive, _owner, LockWait.Never)
+        var acquisition = new LockAcquisition(
+            view, LeaseRenewer.NewId(), timeToLive, _owner, LockWait.NeverIgnoringClaims)
         {
             ReplacesSameValue = true,
         };
@@ -64,21 +64,6 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
         {
             await locks.Store.DoWithRetriesAsync<ConditionalResult>(_keys.Release(left), cancellation)
                 .ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>
-    /// Reads the nearest replica's copy in advance. A client may replace a lock record only after seeing it unchanged
-    /// for its time to live, and the split-brain resolver asks once, with no time to wait for that.
-    /// </summary>
-    public async Task ObserveAsync(CancellationToken cancellation)
-    {
-        var reply = await locks.Store.SendAsync(_keys.ReadState(ReadMode.Any), cancellation).ConfigureAwait(false);
-        if (reply.Store is ConditionalResult result)
-        {
-            var view = new LockView(_keys, locks.Clock, _seen);
-            view.TakeStale(result);
-            _seen = view.Sighting;
         }
     }
 

@@ -54,7 +54,6 @@ public sealed class PaxiLease : Lease
         _key = new LeaseKey(client, prefix + settings.LeaseName, settings);
         _recordKey = new LeaseRecordKey(_locks, prefix + settings.LeaseName, settings);
         clients.Add(this);
-        StoreClient.Detach(() => ObserveAsync(clients.Terminated));
     }
 
     /// <summary>
@@ -212,21 +211,6 @@ public sealed class PaxiLease : Lease
 
     private async Task<ILeaseKey> KeyAsync(CancellationToken timeout) =>
         await _locks.IsNeededAsync(timeout).WaitAsync(timeout).ConfigureAwait(false) ? _recordKey : _key;
-
-    /// <summary>Replicas up to release 0.3.0 expire no key locks, so each lease watches for a dead owner.</summary>
-    private async Task ObserveAsync(CancellationToken terminated)
-    {
-        while (_locks.IsNeeded != false && !terminated.IsCancellationRequested)
-        {
-            if (_locks.IsNeeded == true && !CheckLease())
-            {
-                await _recordKey.ObserveAsync(terminated).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-
-            await Task.Delay(Settings.TimeoutSettings.HeartbeatInterval, terminated)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
 
     /// <param name="call">Yields the task of the <c>Acquire</c> that set the callback. It must complete first.</param>
     private void Tell(Action<Exception> onLost, Exception reason, Task<Task> call)

@@ -4,8 +4,8 @@ using Paxi.Shared;
 namespace Paxi.Persistence;
 
 /// <summary>
-/// The tags of an <see cref="EventRecord"/>. They are a separate value, because release 0.4.0 must be able to recover
-/// the record during a rolling upgrade.
+/// The tags of an <see cref="EventRecord"/>. They are a separate value, because the stored format of a record has no
+/// field for them.
 /// </summary>
 /// <param name="Last">The sequence number of the last event.</param>
 /// <param name="ByEvent">The tags of each event. They remain if the first events of the record are deleted.</param>

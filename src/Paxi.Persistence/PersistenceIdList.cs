@@ -9,7 +9,7 @@ namespace Paxi.Persistence;
 /// <summary>Finds the persistence IDs below a prefix.</summary>
 /// <remarks>
 /// One key of each <see cref="EventLog"/> is its marker: <c>highest</c>, or <c>id</c> if the keys have only a hash of
-/// the ID. A separate list would lack the entities that release 0.4.0 writes. The create revision of a marker shows
+/// the ID. Every stored entity has a marker, so there is no separate list. The create revision of a marker shows
 /// whether a query has reported it, so the query does not have to remember the IDs.
 /// </remarks>
 /// <param name="restoreMarker">The key of the <see cref="RestoreMarker"/>; null to ignore it.</param>

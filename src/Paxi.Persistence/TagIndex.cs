@@ -22,7 +22,7 @@ namespace Paxi.Persistence;
 /// </code>
 /// OFFSET belongs to the last event of the record, and the events before it have the preceding offsets. No encoded
 /// persistence ID starts with <c>%o</c> or <c>%t</c>. All keys are written together with their record, but are deleted
-/// after it, and never by release 0.4.0. Readers therefore skip a pointer whose record is gone.
+/// after it, and stored pointers may remain forever. Readers therefore skip a pointer whose record is gone.
 /// </remarks>
 /// <param name="marker">The key of the <see cref="RestoreMarker"/>; null to ignore it.</param>
 internal sealed class TagIndex(IPaxiClient client, string root, string? marker = null)

@@ -53,15 +53,13 @@ public sealed class KeyLockIntegrationTests : IAsyncLifetime
     [Fact]
     public async Task AResolverThatAsksOnceGetsTheLeaseOfAnOwnerThatWasCutOffLongAgo()
     {
-        var (annsLine, bobsLine) = (new Line(_replica.Client), new Line(_replica.Client));
-        var (ann, bob) = (Lease("ann", annsLine, Short), Lease("bob", bobsLine, Short));
+        var annsLine = new Line(_replica.Client);
+        var (ann, bob) = (Lease("ann", annsLine, Short), Lease("bob", section: Short));
         await Eventually.TrueAsync(() => ann.Acquire(_lost.SetResult));
         annsLine.IsCut = true;
         Assert.IsType<LeaseTimeoutException>(await _lost.Task.WaitAsync(Eventually.Patience));
 
-        // Its looks are at least 100 ms apart, so these take longer than the time to live.
-        var looks = bobsLine.Replies.Count;
-        await Eventually.TrueAsync(() => bobsLine.Replies.Count > looks + 35);
+        await ExpiredAsync();
         Assert.True(await bob.Acquire());
     }
 
@@ -71,8 +69,7 @@ public sealed class KeyLockIntegrationTests : IAsyncLifetime
         var ann = Lease("ann", section: Short);
         await Eventually.TrueAsync(() => ann.Acquire());
         await _systems[0].Terminate();
-        await Eventually.TrueAsync(async () =>
-            (await _replica.Client.GetStringAsync("akka/leases/one/.lock/state"))!.Contains(" released "));
+        await ExpiredAsync();
         Assert.True(await Lease("bob").Acquire());
     }
 
@@ -115,6 +112,9 @@ public sealed class KeyLockIntegrationTests : IAsyncLifetime
             Assert.Contains($"linearizable compare-and-set, which this protocol lacks: {algorithm}", refusal.Message);
         }
     }
+
+    private Task ExpiredAsync() => Eventually.TrueAsync(async () =>
+        (await _replica.Client.GetStringAsync("akka/leases/one/.lock/state"))!.Contains(" released "));
 
     private Lease Lease(string owner, IPaxiClient? client = null, string section = "")
     {

@@ -138,10 +138,6 @@ public partial interface IPaxiClient
         ClientLocks.AcquireAsync(StoreClient.Of(this), name, options, cancellation);
 
     /// <summary>Acquires a lock if nobody holds it or waits for it. Otherwise returns null.</summary>
-    /// <remarks>
-    /// In per-object protocols, a replica of a release up to 0.3.0 does not expire locks. Through such a replica, the
-    /// call waits if the holder seems dead.
-    /// </remarks>
     /// <exception cref="PaxiException">The store did not answer. The lock is not held.</exception>
     Task<IHeldLock?> TryAcquireLockAsync(
         string name, LockOptions? options = null, CancellationToken cancellation = default) =>
@@ -156,10 +152,6 @@ public partial interface IPaxiClient
         ClientLocks.ElectAsync(StoreClient.Of(this), name, value, options, cancellation);
 
     /// <summary>Reads the entry of the current leader or lock holder. Returns null if there is none.</summary>
-    /// <remarks>
-    /// In per-object protocols, a replica of a release up to 0.3.0 does not expire locks. Through such a replica, the
-    /// call waits if the holder seems dead.
-    /// </remarks>
     Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
         ClientLocks.LeaderAsync(StoreClient.Of(this), name, cancellation);
 

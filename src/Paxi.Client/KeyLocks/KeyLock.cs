@@ -38,12 +38,6 @@ internal sealed class KeyLock(string name)
 
     public Conditional ReadClaim(ReadMode mode) => new([], [Read(Next)], []) { Mode = mode };
 
-    /// <summary>
-    /// Asks whether the nearest replica expires locks. The command reads a past revision, and the replica's refusal
-    /// lists the features that it supports. See <see cref="LockExpiry.Offer"/>.
-    /// </summary>
-    public Conditional AskAboutExpiry() => new([], [Read(State) with { Revision = 1 }], []) { Mode = ReadMode.Any };
-
     /// <param name="expected">Null if the key must be absent.</param>
     public Conditional Replace(LockRecord? expected, LockRecord record) =>
         new(Holds(expected), [Write(record)], [Read(State)]);

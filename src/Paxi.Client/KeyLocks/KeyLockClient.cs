@@ -82,7 +82,7 @@ internal sealed class KeyLockClient
 
     public async Task<IClientLock?> TryAcquireAsync(string name, LockOptions options, CancellationToken cancellation)
     {
-        var (held, isLate) = await AttemptAsync(name, options, LockWait.ForTheDead, cancellation).ConfigureAwait(false);
+        var (held, isLate) = await AttemptAsync(name, options, LockWait.Never, cancellation).ConfigureAwait(false);
         return isLate
             ? throw StoreRefusedException.Of(StoreFault.NoSuchLease, $"the lock '{name}' could not be renewed in time")
             : held;
@@ -102,7 +102,7 @@ internal sealed class KeyLockClient
             await Task.WhenAny(turn, Store.SleepAsync(OwnRecordInterval, cancellation)).ConfigureAwait(false);
         }
 
-        var (view, wait) = (ViewOf(name), waits ? LockWait.UntilAcquired : LockWait.ForTheDead);
+        var (view, wait) = (ViewOf(name), waits ? LockWait.UntilAcquired : LockWait.Never);
         var attempt = new LockAcquisition(view, id, options.TimeToLive, Encoding.UTF8.GetBytes(options.Value), wait)
         {
             IsRepeatable = true,

@@ -14,44 +14,17 @@ internal sealed class LeaderReader(LockView view)
     /// <summary>The holder, after the steps of either method; null if there is none.</summary>
     public LockRecord? Leader { get; private set; }
 
-    /// <summary>
-    /// Reads the holder linearizably. If <see cref="LockView.MustAwaitExpiry"/> is set, polls until the record changes
-    /// or has stayed the same for its time to live.
-    /// </summary>
+    /// <summary>Reads the holder linearizably.</summary>
     public IEnumerable<LockStep> Read()
     {
-        var (since, isRepeated, first) = (view.Clock.Now, false, (LockRecord?)null);
-        while (true)
+        // The time to live must have passed before the read, not before its answer.
+        var (before, wasFree) = (view.Record, view.IsFree);
+        foreach (var step in view.Confirm())
         {
-            // The time to live must have passed before the read, not before its answer.
-            var (before, wasFree) = (view.Record, view.IsFree);
-            foreach (var step in view.Confirm())
-            {
-                yield return step;
-            }
-
-            Leader = view.Record is { IsHeld: true } held && !(wasFree && held.IsSameWrite(before)) ? held : null;
-            if (Leader is null || (isRepeated && !Leader.IsSameWrite(first)))
-            {
-                yield break;
-            }
-
-            foreach (var step in view.AskAboutExpiry())
-            {
-                yield return step;
-            }
-
-            if (!view.MustAwaitExpiry)
-            {
-                yield break;
-            }
-
-            (isRepeated, first) = (true, Leader);
-            foreach (var step in Poll(since, () => !view.IsFree))
-            {
-                yield return step;
-            }
+            yield return step;
         }
+
+        Leader = view.Record is { IsHeld: true } held && !(wasFree && held.IsSameWrite(before)) ? held : null;
     }
 
     /// <summary>Polls, after <see cref="Read"/>, until the leader or its value changes.</summary>
@@ -63,7 +36,7 @@ internal sealed class LeaderReader(LockView view)
             var confirmAt = view.Clock.Now
                 + (view.Record is { IsHeld: true } held ? held.TimeToLive : ConfirmInterval).Ticks;
             var polled = view.Record;
-            foreach (var step in Poll(started, () => view.Clock.Now < confirmAt))
+            foreach (var step in Poll(started, confirmAt))
             {
                 yield return step;
             }
@@ -92,11 +65,11 @@ internal sealed class LeaderReader(LockView view)
         return Leader is null && !held.IsSameWrite(known);
     }
 
-    /// <summary>Polls the nearest replica until the record changes, or the condition ends.</summary>
-    private IEnumerable<LockStep> Poll(long since, Func<bool> goesOn)
+    /// <summary>Polls the nearest replica until the record changes, or until the given tick.</summary>
+    private IEnumerable<LockStep> Poll(long since, long until)
     {
         var record = view.Record;
-        while (goesOn() && ReferenceEquals(record, view.Record))
+        while (view.Clock.Now < until && ReferenceEquals(record, view.Record))
         {
             yield return LockStep.Poll(view.Clock.Now - since);
             var read = LockStep.Send(view.Keys.ReadState(ReadMode.Any));

@@ -11,17 +11,11 @@ internal enum LockWait : byte
     /// <summary>Waits until the lock is acquired.</summary>
     UntilAcquired,
 
-    /// <summary>
-    /// Waits only for the time to live of a holder that seems dead (<see cref="LockView.MustAwaitExpiry"/>). A lock
-    /// that was just released is left to the waiter that has claimed the next turn.
-    /// </summary>
-    ForTheDead,
-
-    /// <summary>
-    /// Never waits, and ignores the claims of waiters. The caller keeps the <see cref="LockView"/>, and so notices a
-    /// dead holder in a later attempt.
-    /// </summary>
+    /// <summary>Never waits. A lock that was just released is left to the waiter that has claimed it.</summary>
     Never,
+
+    /// <summary>Never waits, and takes a free lock even if a waiter has claimed it.</summary>
+    NeverIgnoringClaims,
 }
 
 /// <summary>
@@ -71,6 +65,9 @@ internal sealed class LockAcquisition(
 
     private bool IsAvailable =>
         view.IsFree || (ReplacesSameValue && view.Record!.Value.Span.SequenceEqual(_value.Span));
+
+    /// <summary>Whether only another waiter's claim keeps this contender from the lock.</summary>
+    private bool IsClaimed => IsAvailable && _turn.IsAnothers;
 
     public IEnumerable<LockStep> Steps() => wait == LockWait.UntilAcquired ? Wait() : Try();
 
@@ -122,13 +119,13 @@ internal sealed class LockAcquisition(
             yield return step;
         }
 
-        foreach (var step in ConfirmObstacle())
+        foreach (var step in Tenure is null && IsClaimed ? _turn.Confirm() : [])
         {
             yield return step;
         }
 
         var (since, confirmed) = (Now, view.Record);
-        while (Tenure is null && IsUnchanged() && (IsAvailable ? !_turn.IsAnothers : view.MustAwaitExpiry))
+        while (Tenure is null && IsUnchanged() && IsAvailable && !_turn.IsAnothers)
         {
             foreach (var step in AcquireIfAvailable())
             {
@@ -141,34 +138,12 @@ internal sealed class LockAcquisition(
             }
         }
 
-        // While it waited, a replica of a later release may have expired the lock.
-        foreach (var step in Tenure is null && view.MustAwaitExpiry ? AcquireIfAvailable() : [])
-        {
-            yield return step;
-        }
-
         bool IsUnchanged() => confirmed?.IsSameWrite(view.Record) ?? view.Record is null;
-    }
-
-    /// <summary>The steps that check the holder or the claim that keeps this contender from the lock.</summary>
-    private IEnumerable<LockStep> ConfirmObstacle()
-    {
-        if (Tenure is not null || wait == LockWait.Never)
-        {
-            return [];
-        }
-
-        if (!IsAvailable)
-        {
-            return view.AskAboutExpiry();
-        }
-
-        return _turn.IsAnothers ? _turn.Confirm() : [];
     }
 
     private IEnumerable<LockStep> Look()
     {
-        Conditional[] claim = wait == LockWait.Never ? [] : [Keys.ReadClaim(ReadMode.Any)];
+        Conditional[] claim = wait == LockWait.NeverIgnoringClaims ? [] : [Keys.ReadClaim(ReadMode.Any)];
         var look = LockStep.Send(Keys.ReadState(ReadMode.Any), claim);
         yield return look;
         _turn.Take(claim.Length == 0 ? null : look.ResultOf(1));
@@ -180,7 +155,7 @@ internal sealed class LockAcquisition(
 
     private IEnumerable<LockStep> AcquireIfAvailable()
     {
-        if (IsAvailable && _turn.IsAnothers)
+        if (IsClaimed)
         {
             _turn.Defer();
         }

@@ -6,13 +6,13 @@ namespace Paxi.Client.KeyLocks;
 
 /// <summary>
 /// The command with which a replica releases the lock of a dead holder. It is an ordinary <see cref="Conditional"/>,
-/// so it needs no feature level, and replicas of all releases execute it alike.
+/// so it needs no feature level.
 /// </summary>
 internal static class LockExpiry
 {
     /// <summary>
-    /// A replica that expires locks has these words in its refusal of <see cref="KeyLock.AskAboutExpiry"/>. Clients
-    /// look for them, so they must not change.
+    /// A replica lists this feature when it refuses a command that needs a total order. Clients of da70e9b6 look for
+    /// these words, so they must not change.
     /// </summary>
     public const string Offer = FailureMarkers.ExpiringLocks;
 

@@ -50,12 +50,6 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
         Sighting is not { Record.IsHeld: true } held || clock.Now - held.Since >= held.Record.TimeToLive.Ticks;
 
     /// <summary>
-    /// Whether the holder seems dead and the replica is of a release up to 0.3.0, which expires no locks. Only waiting
-    /// for the time to live can then show that the lock is free.
-    /// </summary>
-    public bool MustAwaitExpiry { get; private set; }
-
-    /// <summary>
     /// Applies the result of a read in mode <see cref="ReadMode.Any"/>, unless it is older than the view.
     /// </summary>
     /// <returns>
@@ -88,18 +82,6 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
 
     public void Take(LockRecord? record) =>
         Sighting = record is null ? null : new(record, record.IsSameWrite(Record) ? Sighting!.Since : clock.Now);
-
-    /// <summary>Sets <see cref="MustAwaitExpiry"/> for the held record of the view.</summary>
-    public IEnumerable<LockStep> AskAboutExpiry()
-    {
-        MustAwaitExpiry = false;
-        if (Record?.SeemsAbandoned(clock.WallTime) == true)
-        {
-            var ask = LockStep.TrySend(keys.AskAboutExpiry());
-            yield return ask;
-            MustAwaitExpiry = FailureMarkers.LacksExpiringLocks(ask.Replies[0]);
-        }
-    }
 
     /// <summary>Updates the view with a linearizable read, which is retried until it succeeds.</summary>
     public IEnumerable<LockStep> Confirm()

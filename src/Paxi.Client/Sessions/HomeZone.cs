@@ -14,7 +14,7 @@ namespace Paxi.Client.Sessions;
 /// <summary>
 /// The replicas that are local to a client: its <see cref="ClientSettings.Own"/> ones, or else those in the zone of the
 /// first. While a session uses another replica, this pings the local ones, so that no command waits for one that is
-/// still down. A ping is a request without commands, which every release refuses as unsupported before any
+/// still down. A ping is a request without commands, which a replica refuses as unsupported before any
 /// role sees it. Replicas are named by their index in the settings, and times are ticks of the monotonic clock.
 /// </summary>
 internal sealed class HomeZone

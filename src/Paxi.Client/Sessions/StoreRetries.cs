@@ -1,15 +1,14 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.Compatibility;
 using Paxi.Core.Commands;
 
 namespace Paxi.Client.Sessions;
 
 /// <summary>
-/// Handles the first use of a <see cref="StoreCommand"/>. If a gateway refuses it because not every voter has reported
-/// its release, the command is queued again. If revisions are not enabled yet, the command is parked until the client
-/// has enabled them, and is then queued again. In both cases the first attempt certainly had no effect.
+/// Handles the first use of a <see cref="StoreCommand"/>. If a gateway refuses it because not every voter has agreed to
+/// its feature level, the command is queued again. If revisions are not enabled yet, it is parked until the client has
+/// enabled them, and is then queued again. In both cases the first attempt certainly had no effect.
 /// </summary>
 internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, CommandLedger ledger, CommandQueue queue)
 {
@@ -33,19 +32,6 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
     public void OnResult(
         PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
     {
-        if (status == CommandStatus.Invalid && UnknownCommands.IsRefusalOf(command.Command, body.Span))
-        {
-            var reason = command.Command is ScanKeys
-                ? $"replica {from.Leader} runs a release before 0.3.0, which cannot scan on this protocol; upgrade it"
-                : "the first use of this command needs every voter, "
-                    + $"and replica {from.Leader} runs an earlier release; upgrade it";
-            ledger.End(command, command.IsRead || command.SentAttempts == 1
-                ? NotBegun(reason)
-                : Replies.Unknown(
-                    $"one attempt was refused, but another may take effect: {reason}", FailureKind.Unavailable));
-            return;
-        }
-
         var reply = Replies.Of(command, status, body, from);
         var isRefusedByGateway = status == CommandStatus.Refused;
 

@@ -7,8 +7,8 @@ namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
 /// A long poll that a group of watches share: a replica holds one read until there are changes. That replica may lag,
-/// so whatever it answers besides changes and progress is checked by a linearizable read. With a replica that does not
-/// hold reads, such as one of release 0.2.0, this amounts to polling.
+/// so whatever it answers besides changes and progress is checked by a linearizable read. If the replica has no room
+/// to hold the read, this amounts to polling.
 /// </summary>
 /// <remarks>
 /// A client with many channels reads each of them less often: 10,000 ranges get their changes every 50 ms. Watches that

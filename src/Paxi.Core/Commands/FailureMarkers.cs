@@ -56,11 +56,6 @@ internal static class FailureMarkers
     public static bool HasTooManyKeys(Reply reply) =>
         Exceeds(reply, StoreRefusals.ManyDeleted) || Exceeds(reply, StoreRefusals.ManyVisited);
 
-    /// <summary>Whether the refusal comes from a release that does not expire the locks of single keys.</summary>
-    public static bool LacksExpiringLocks(Reply? reply) =>
-        reply is { Store: StoreRefusal { Fault: StoreFault.NoOrder }, Error: { } offers }
-        && !offers.Contains(ExpiringLocks, StringComparison.Ordinal);
-
     private static bool Exceeds(Reply reply, string limit) =>
         reply is { Outcome: Outcome.Failed, Store: StoreRefusal { Fault: StoreFault.TooLarge }, Error: { } line }
         && Starts(line, limit);

@@ -18,8 +18,8 @@ namespace Paxi.Core.Commands;
 //   expire    A replica that has seen a held record unchanged for its time to live releases exactly that record
 //             (LockExpiry). This is safe for the same reason as a contender's replacement.
 //
-// Wall clocks never decide who holds the lock. WRITTEN only tells a caller that does not want to wait whether the
-// holder or a claimant may have died. A fence is at least the wall time, so that it also grows after the key was
+// Wall clocks never decide who holds the lock. WRITTEN only tells a caller that does not want to wait whether a
+// claimant may have died. A fence is at least the wall time, so that it also grows after the key was
 // deleted, or restored from an old backup. If the cluster itself has erased or lost records, the store answers an
 // acquisition whose fence is too low with a released record that has the fence floor (FenceFloor.cs). A record that
 // comes back from a file or a cold copy is rewritten above that floor (ClockFloor.cs).
@@ -109,11 +109,7 @@ internal sealed record LockRecord(
     public bool IsSameTenure(LockRecord? other) =>
         IsHeld && other is { IsHeld: true } && (Fence, Holder) == (other.Fence, other.Holder);
 
-    /// <summary>
-    /// Whether the wall clocks suggest that the holder has died. They may be wrong in either direction.
-    /// </summary>
-    public bool SeemsAbandoned(long wallTime) => SeemsOlder(TimeToLive, wallTime);
-
+    /// <summary>Compares wall clocks, which may be wrong in either direction.</summary>
     public bool SeemsOlder(TimeSpan age, long wallTime) =>
         Math.Abs((double)wallTime - WrittenAt) > age.TotalMicroseconds;
 

@@ -65,7 +65,7 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
 
     private void Acquire(LockView view)
     {
-        var wait = Happens(70) ? LockWait.UntilAcquired : Happens(50) ? LockWait.ForTheDead : LockWait.Never;
+        var wait = Happens(70) ? LockWait.UntilAcquired : Happens(50) ? LockWait.Never : LockWait.NeverIgnoringClaims;
         var acquisition = new LockAcquisition(view, random.NextInt64(), scene.TimeToLive, default, wait);
         var stopsAt = Happens(15) ? process.Clock.Now + Part(0.5).Ticks : long.MaxValue;
         var wasHeld = false;

@@ -68,15 +68,6 @@ public sealed class ClientBeginningTests : ClientSpec
         ExpectSilence(TimeSpan.FromSeconds(5));
     }
 
-    [Fact]
-    public void A_replica_without_a_gate_is_named()
-    {
-        StartOpen();
-        Send(Write);
-        Answer(Next(), Second);
-        AssertNotBegun("the first use of this command needs every voter, and replica 1.2 runs an earlier release; upgrade it");
-    }
-
     private void End(SentRequests sent, CommandStatus status, string line)
     {
         var results = new ResultBlocks(1);

@@ -48,7 +48,7 @@ public sealed class ClientDenialTests : ClientSpec
         Assert.Equal(first.Sequences, Next(TimeSpan.FromSeconds(2)).Sequences);
     }
 
-    /// <summary>A client of 0.1.0 knows no denials, and goes by the status alone, as this one does where a replica is named.</summary>
+    /// <summary>The client goes by the status alone if the answer names a replica.</summary>
     [Fact]
     public void By_its_status_alone_the_denial_of_a_second_copy_is_no_failure()
     {

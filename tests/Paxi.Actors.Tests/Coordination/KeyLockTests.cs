@@ -13,7 +13,7 @@ namespace Paxi.Actors.Tests.Coordination;
 
 /// <summary>
 /// Locks and elections on a store that refuses whatever needs a total order. Only the test moves the clock. The store
-/// expires no locks, like a replica of release 0.3.0.
+/// expires no locks by itself.
 /// </summary>
 [Trait("Category", "medium")]
 public sealed class KeyLockTests : IDisposable
@@ -32,9 +32,6 @@ public sealed class KeyLockTests : IDisposable
 
     private readonly UnsteadyClient _store = new();
     private readonly CancellationTokenSource _timeout = new(UnsteadyClient.Patience);
-
-    /// <summary>What the store says that it offers.</summary>
-    private string _offers = "conditions on single keys";
 
     public KeyLockTests() => Intercept(static (_, execute) => execute());
 
@@ -109,13 +106,11 @@ public sealed class KeyLockTests : IDisposable
             command => Assert.Equal(KeyRange.Of(Next), command.When[0].Range));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_dead_holder_is_replaced_after_its_time_to_live_and_not_before(bool waits)
+    [Fact]
+    public async Task A_dead_holder_is_replaced_after_its_time_to_live_and_not_before()
     {
         Put(Old);
-        var attempt = waits ? (Task)AcquireAsync() : Client.TryAcquireLockAsync("job", null, _timeout.Token);
+        var attempt = AcquireAsync();
         await PolledAsync();
         _store.Clock.Advance(9.99);
         await PolledAsync();
@@ -126,9 +121,8 @@ public sealed class KeyLockTests : IDisposable
     }
 
     [Fact]
-    public async Task Where_replicas_expire_locks_a_try_and_an_observer_only_read_and_answer_at_once()
+    public async Task A_try_and_an_observer_only_read_and_answer_at_once()
     {
-        _offers = LockExpiry.Offer;
         Put(Old);
         Assert.Null(await Client.TryAcquireLockAsync("job", null, _timeout.Token));
         Assert.Equal("old", (await Client.LeaderAsync("job", _timeout.Token))!.Text);
@@ -142,26 +136,15 @@ public sealed class KeyLockTests : IDisposable
     }
 
     [Fact]
-    public async Task A_holder_with_a_wrong_wall_clock_keeps_the_lock_and_is_reported_when_it_renews()
+    public async Task A_holder_that_the_client_has_seen_unchanged_for_its_time_to_live_counts_as_dead()
     {
         Put(Old);
-        var (attempt, leader) = (Client.TryAcquireLockAsync("job"), Client.LeaderAsync("job"));
-        await UnsteadyClient.UntilAsync(
-            () => _store.Sent.Count(sent => sent is Conditional { Mode: ReadMode.Log } one && !NeedsOrder(one)) == 2);
-        await PolledAsync();
-        Put(Old with { Write = 2 });
-        Assert.Null(await attempt.WaitAsync(_timeout.Token));
-        Assert.Equal("old", (await leader.WaitAsync(_timeout.Token))!.Text);
-    }
+        Assert.NotNull(await Client.LeaderAsync("job", _timeout.Token));
+        _store.Clock.Advance(9.99);
+        Assert.NotNull(await Client.LeaderAsync("job", _timeout.Token));
+        Assert.Null(await Client.TryAcquireLockAsync("job", null, _timeout.Token));
 
-    [Fact]
-    public async Task A_dead_leader_is_not_reported_and_the_client_remembers_that()
-    {
-        Put(Old);
-        var leader = Client.LeaderAsync("job", _timeout.Token);
-        await PolledAsync();
-        _store.Clock.Advance(10);
-        Assert.Null(await leader);
+        _store.Clock.Advance(0.01);
         Assert.Null(await Client.LeaderAsync("job", _timeout.Token));
         Assert.NotNull(await Client.TryAcquireLockAsync("job", null, _timeout.Token));
     }
@@ -368,10 +351,10 @@ public sealed class KeyLockTests : IDisposable
     private void Intercept(Func<Conditional, Func<Reply>, Reply> network) => _store.Network = (command, execute) =>
         Task.FromResult(command is Conditional conditional && !NeedsOrder(conditional)
             ? network(conditional, execute)
-            : NoOrder with { Error = _offers });
+            : NoOrder);
 
     private static bool NeedsOrder(Conditional command) =>
-        command.Then.OfType<Scan>().Any(static scan => !scan.Range.IsSingle || scan.Revision > 0);
+        command.Then.OfType<Scan>().Any(static scan => !scan.Range.IsSingle);
 
     private Task<IHeldLock> AcquireAsync() => Client.AcquireLockAsync("job", null, _timeout.Token);
 

@@ -302,7 +302,7 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
         await entity.DeleteAsync(1);
         AssertSame(all.Skip(1), await App.TaggedAsync(_tag));
 
-        // This leaves the same keys as a deletion by release 0.4.0.
+        // This deletes the record, and leaves its pointers.
         _ = fixture.WithholdAsync(static command => command is Conditional { Then: [DeleteRange, ..] });
         await entity.Do(actor => actor.DeleteMessages(3)).ExpectAsync<DeleteMessagesFailure>();
         Assert.Equal((2, 1), await CountKeysAsync());

@@ -95,7 +95,7 @@ public sealed class CreationFloorTests
 
         var guarded = Execute(new Conditional([keys.IsHeld(Held(fence))], [new Put("data", default)], []));
         Assert.Equal((isWritten, mayWrite), (import.IsWritten, ((ConditionalResult)guarded.Store!).Succeeded));
-        Assert.Equal(nextFence, Acquire("job", ClockAt(10), wait: LockWait.Never));
+        Assert.Equal(nextFence, Acquire("job", ClockAt(10), wait: LockWait.NeverIgnoringClaims));
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class CreationFloorTests
     private static LockClock ClockAt(long microseconds) =>
         new(static () => 0, () => DateTimeOffset.UnixEpoch.AddMicroseconds(microseconds));
 
-    private long Acquire(string name, LockClock clock, LockSighting? known = null, LockWait wait = LockWait.ForTheDead)
+    private long Acquire(string name, LockClock clock, LockSighting? known = null, LockWait wait = LockWait.Never)
     {
         var acquisition = new LockAcquisition(
             new LockView(new KeyLock(name), clock, known), 1, TimeSpan.FromSeconds(10), default, wait);

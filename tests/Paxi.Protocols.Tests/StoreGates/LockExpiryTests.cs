@@ -149,7 +149,7 @@ public sealed class LockExpiryTests
         }
 
         foreach (var (wait, within) in (ReadOnlySpan<(LockWait, double)>)
-            [(LockWait.UntilAcquired, 2.2), (LockWait.UntilAcquired, 0.1), (LockWait.ForTheDead, 0.1)])
+            [(LockWait.UntilAcquired, 2.2), (LockWait.UntilAcquired, 0.1), (LockWait.Never, 0.1)])
         {
             store.Do<ConditionalResult>(Acquire(store, wait, within)!.Release());
         }
@@ -167,7 +167,7 @@ public sealed class LockExpiryTests
         Assert.NotNull(Try(store));
     }
 
-    private static LockTenure? Try(StoreCluster store) => Acquire(store, LockWait.ForTheDead, within: 0.1);
+    private static LockTenure? Try(StoreCluster store) => Acquire(store, LockWait.Never, within: 0.1);
 
     /// <summary>As a new process, which has not seen the lock before.</summary>
     private static LockTenure? Acquire(StoreCluster store, LockWait wait, double within)

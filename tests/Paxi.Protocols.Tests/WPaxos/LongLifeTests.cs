@@ -83,7 +83,7 @@ public sealed class LongLifeTests(ITestOutputHelper output) : SweepScenario
         var keys = new KeyLock($"zone{zone}/job");
         var clock = new LockClock(() => Cluster.World.NowTicks, () => Cluster.Node("1.1").System.Now);
         var acquisition = new LockAcquisition(
-            new LockView(keys, clock), job.Number, TimeSpan.FromSeconds(10), default, LockWait.Never);
+            new LockView(keys, clock), job.Number, TimeSpan.FromSeconds(10), default, LockWait.NeverIgnoringClaims);
         foreach (var step in acquisition.Steps())
         {
             step.Commands.Select(command => Done(job.Execute(command))).ToArray().CopyTo(step.Replies, 0);

@@ -111,7 +111,8 @@ internal sealed class LossCluster : IDisposable
     {
         var wall = Cluster.Node(Driver).System.ActorSystem.Scheduler.Now.AddDays(days);
         var view = new LockView(new KeyLock(name), new LockClock(() => Cluster.World.NowTicks, () => wall));
-        var acquisition = new LockAcquisition(view, zone, TimeSpan.FromSeconds(seconds), default, LockWait.Never);
+        var acquisition = new LockAcquisition(
+            view, zone, TimeSpan.FromSeconds(seconds), default, LockWait.NeverIgnoringClaims);
         foreach (var step in acquisition.Steps())
         {
             step.Commands.Select(command => Do(zone, command)).ToArray().CopyTo(step.Replies, 0);
