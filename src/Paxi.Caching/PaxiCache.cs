@@ -161,8 +161,7 @@ internal sealed class PaxiCache : IDistributedCache
 
     private static bool HasEnded(PaxiFailedException fault) => fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoSuchLease };
 
-    private async Task<bool> HasKeyLogsAsync(CancellationToken token) =>
-        await StoreClient.Of(_client).KindAsync(token).ConfigureAwait(false) == StoreKind.PerKey;
+    private Task<bool> HasKeyLogsAsync(CancellationToken token) => StoreClient.Of(_client).HasKeyLogsAsync(token);
 
     private Keys KeysOf(string key)
     {
@@ -249,7 +248,7 @@ internal sealed class PaxiCache : IDistributedCache
     }
 
     private async Task<long> GrantAsync(TimeSpan timeToLive, CancellationToken token) =>
-        (await SendAsync<LeaseResult>(new GrantLease(timeToLive) { Id = LeaseRenewer.NewId() }, token)
+        (await SendAsync<LeaseResult>(new GrantLease(timeToLive) { Id = LeaseManager.NewId() }, token)
             .ConfigureAwait(false)).Id;
 
     /// <summary>

@@ -91,7 +91,7 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
 
     private async Task<long> GrantAsync(CancellationToken cancellation)
     {
-        var grant = new GrantLease(settings.TimeoutSettings.HeartbeatTimeout) { Id = LeaseRenewer.NewLockId() };
+        var grant = new GrantLease(settings.TimeoutSettings.HeartbeatTimeout) { Id = LeaseManager.NewLockId() };
         return ((LeaseResult)await SendAsync(grant, cancellation).ConfigureAwait(false)).Id;
     }
 

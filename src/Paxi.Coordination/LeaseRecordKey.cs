@@ -22,7 +22,7 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
         var view = new LockView(_keys, locks.Clock, _seen);
         var timeToLive = settings.TimeoutSettings.HeartbeatTimeout;
         var acquisition = new LockAcquisition(
-            view, LeaseRenewer.NewId(), timeToLive, _owner, LockWait.NeverIgnoringClaims)
+            view, LeaseManager.NewId(), timeToLive, _owner, LockWait.NeverIgnoringClaims)
         {
             ReplacesSameValue = true,
         };

@@ -29,7 +29,7 @@ public partial interface IPaxiClient
     /// </exception>
     IAsyncEnumerable<StoreEntry> ScanAsync(
         KeyRange range, long revision = 0, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).ScanAsync(new Scan(range) { Revision = revision }, cancellation);
+        StoreClient.Of(this).Ranges.ScanAsync(new Scan(range) { Revision = revision }, cancellation);
 
     /// <summary>Reads all entries whose keys start with the prefix, in key order, at one revision.</summary>
     IAsyncEnumerable<StoreEntry> ScanAsync(
@@ -102,7 +102,7 @@ public partial interface IPaxiClient
     /// </exception>
     IAsyncEnumerable<KeyChange> WatchAsync(
         KeyRange range, long fromRevision = 0, CancellationToken cancellation = default) =>
-        Watch.ChangesAsync(StoreClient.Of(this), range, fromRevision, cancellation);
+        StoreClient.Of(this).Watches.ChangesAsync(range, fromRevision, cancellation);
 
     /// <summary>Watches the keys that start with the prefix.</summary>
     IAsyncEnumerable<KeyChange> WatchAsync(
@@ -116,7 +116,7 @@ public partial interface IPaxiClient
     /// <exception cref="StoreRefusedException">The next change to report has been compacted.</exception>
     IAsyncEnumerable<WatchBatch> WatchBatchesAsync(
         KeyRange range, WatchOptions options, CancellationToken cancellation = default) =>
-        Watch.BatchesAsync(StoreClient.Of(this), range, options, cancellation);
+        StoreClient.Of(this).Watches.BatchesAsync(range, options, cancellation);
 
     /// <summary>
     /// Creates a lease and renews it until it is disposed of or lost. Where each key has its own log, as in WPaxos, a

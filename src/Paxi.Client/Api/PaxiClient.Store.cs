@@ -30,7 +30,7 @@ public sealed partial class PaxiClient
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEntry> ScanAsync(
         KeyRange range, long revision = 0, CancellationToken cancellation = default) =>
-        Store.ScanAsync(new Scan(range) { Revision = revision }, cancellation);
+        Store.Ranges.ScanAsync(new Scan(range) { Revision = revision }, cancellation);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEntry> ScanAsync(
@@ -78,7 +78,7 @@ public sealed partial class PaxiClient
     /// <inheritdoc/>
     public IAsyncEnumerable<KeyChange> WatchAsync(
         KeyRange range, long fromRevision = 0, CancellationToken cancellation = default) =>
-        Watch.ChangesAsync(Store, range, fromRevision, cancellation);
+        Store.Watches.ChangesAsync(range, fromRevision, cancellation);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<KeyChange> WatchAsync(
@@ -88,7 +88,7 @@ public sealed partial class PaxiClient
     /// <inheritdoc/>
     public IAsyncEnumerable<WatchBatch> WatchBatchesAsync(
         KeyRange range, WatchOptions options, CancellationToken cancellation = default) =>
-        Watch.BatchesAsync(Store, range, options, cancellation);
+        Store.Watches.BatchesAsync(range, options, cancellation);
 
     /// <inheritdoc/>
     public Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellation = default) =>

@@ -58,7 +58,7 @@ internal sealed class HeldKeyLock(KeyLockClient locks, LockTenure tenure, HeldLe
         }
     }
 
-    public void Lose() => locks.Store.Leases.Lose(lease);
+    public void Lose() => lease.Lose();
 
     public LockHandle Detach()
     {

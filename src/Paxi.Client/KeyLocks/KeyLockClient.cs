@@ -236,13 +236,13 @@ internal sealed class KeyLockClient
     {
         var view = ViewOf(name);
         var acquisition = new LockAcquisition(
-            view, LeaseRenewer.NewId(), options.TimeToLive, Encoding.UTF8.GetBytes(options.Value), wait);
+            view, LeaseManager.NewId(), options.TimeToLive, Encoding.UTF8.GetBytes(options.Value), wait);
         HeldKeyLock? held = null;
         try
         {
             await RunAsync(acquisition.Steps(), wait == LockWait.UntilAcquired, cancellation).ConfigureAwait(false);
             if (acquisition.Tenure is { First.TimeToLive: var timeToLive } tenure
-                && Store.Now < acquisition.RenewedAt + HeldLease.Validity(timeToLive))
+                && Store.Now < acquisition.RenewedAt + LeaseState.Validity(timeToLive))
             {
                 held = new HeldKeyLock(this, tenure, Store.Leases.Keep(tenure, timeToLive, acquisition.RenewedAt));
             }

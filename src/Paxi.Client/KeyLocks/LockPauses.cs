@@ -1,6 +1,5 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
 using Paxi.Client.WatchesAndLeases;
 using Paxi.Core.Commands;
 
@@ -44,14 +43,7 @@ internal sealed class LockPauses(StoreClient store) : IDisposable
 
         var isWatched = Volatile.Read(ref _activeWatches) > 0;
         var pause = isWatched && step.Pause < MinWatchedPause ? MinWatchedPause : step.Pause;
-        if (BlockingCall.IsActive)
-        {
-            _released.Wait(pause);
-        }
-        else
-        {
-            await _released.WaitAsync(pause, cancellation).ConfigureAwait(false);
-        }
+        await _released.WaitAsync(pause, cancellation).ConfigureAwait(false);
     }
 
     public void Dispose() => StopWatching();
@@ -71,7 +63,7 @@ internal sealed class LockPauses(StoreClient store) : IDisposable
         var isActive = false;
         try
         {
-            var batches = Watch.BatchesAsync(store, KeyRange.Of(keys.State), Options, stopped);
+            var batches = store.Watches.BatchesAsync(KeyRange.Of(keys.State), Options, stopped);
             await foreach (var batch in batches.ConfigureAwait(false))
             {
                 if (!isActive)

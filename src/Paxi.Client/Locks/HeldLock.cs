@@ -90,7 +90,7 @@ internal sealed class HeldLock : IClientLock
 
                 if (((ScanResult)result.Results[0]).Entries is not [var entry] || !IsOwn(entry))
                 {
-                    _store.Leases.Lose(_lease);
+                    _lease.Lose();
                     throw Deposed();
                 }
 
@@ -113,7 +113,7 @@ internal sealed class HeldLock : IClientLock
         }
     }
 
-    public void Lose() => _store.Leases.Lose(_lease);
+    public void Lose() => _lease.Lose();
 
     public LockHandle Detach()
     {
@@ -182,7 +182,7 @@ internal sealed class HeldLock : IClientLock
         CancellationToken cancellation)
     {
         // A blocking call cannot send a command before it has the reply to the previous one.
-        var grant = new GrantLease(timeToLive) { Id = LeaseRenewer.NewLockId(), IsFollowed = !BlockingCall.IsActive };
+        var grant = new GrantLease(timeToLive) { Id = LeaseManager.NewLockId(), IsFollowed = !BlockingCall.IsActive };
         var granting = store.Leases.GrantAsync(grant with { LeaseScope = lockKeys.LeaseScope }, cancellation);
         var enqueuing = granting is { IsCompleted: true, IsCompletedSuccessfully: false }
             ? null
@@ -199,7 +199,7 @@ internal sealed class HeldLock : IClientLock
             var revoke = new RevokeLease(grant.Id);
             if (waits && !cancellation.IsCancellationRequested)
             {
-                await ((Task)store.SendWithRetriesAsync(revoke, cancellation))
+                await ((Task)store.DoWithRetriesAsync<StoreResult>(revoke, cancellation))
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
@@ -249,7 +249,7 @@ internal sealed class HeldLock : IClientLock
         }
         finally
         {
-            _store.Leases.Lose(_lease);
+            _lease.Lose();
         }
     }
 }

@@ -158,7 +158,7 @@ internal sealed class LockKeys(StoreClient store, string name)
     public async IAsyncEnumerable<StoreEntry> FollowAsync(
         string key, long revision, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var changes = Watch.ChangesAsync(store, KeyRange.Of(key), revision + 1, cancellation)
+        var changes = store.Watches.ChangesAsync(KeyRange.Of(key), revision + 1, cancellation)
             .GetAsyncEnumerator(cancellation);
         await using (changes.ConfigureAwait(false))
         {
@@ -181,7 +181,7 @@ internal sealed class LockKeys(StoreClient store, string name)
                 .ConfigureAwait(false);
             if (leader is null)
             {
-                var changes = Watch.ChangesAsync(store, _range, revision + 1, cancellation)
+                var changes = store.Watches.ChangesAsync(_range, revision + 1, cancellation)
                     .GetAsyncEnumerator(cancellation);
                 await using (changes.ConfigureAwait(false))
                 {

@@ -30,7 +30,7 @@ internal sealed class RepeatableLock(StoreClient store, string name, long id, Lo
     private async Task<LockHandle?> AttemptAsync(bool waits, CancellationToken cancellation)
     {
         store.ThrowIfEnded(cancellation);
-        var grant = new GrantLease(options.TimeToLive) { Id = LeaseRenewer.NewLockId(), LeaseScope = _keys.LeaseScope };
+        var grant = new GrantLease(options.TimeToLive) { Id = LeaseManager.NewLockId(), LeaseScope = _keys.LeaseScope };
         var lease = await store.Leases.GrantAsync(grant, cancellation).ConfigureAwait(false);
         try
         {

@@ -1,8 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Security.Cryptography;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
 namespace Paxi.Client.WatchesAndLeases;
 
@@ -13,7 +11,7 @@ namespace Paxi.Client.WatchesAndLeases;
 /// of the loss.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "An event whose handle nobody asks for holds nothing to release.")]
-internal sealed class LeaseRenewer(StoreClient store)
+internal sealed class LeaseRenewer(StoreClientBase store)
 {
     /// <summary>Limits each wait, because timers stop while the machine is suspended.</summary>
     private const long MaxWait = TimeSpan.TicksPerSecond;
@@ -21,41 +19,13 @@ internal sealed class LeaseRenewer(StoreClient store)
     private const long RetryPause = 100 * TimeSpan.TicksPerMillisecond;
 
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<long, HashSet<HeldLease>> _due = [];
+    private readonly SortedDictionary<long, HashSet<LeaseState>> _due = [];
     private readonly ManualResetEventSlim _sooner = new(false, spinCount: 0);
     private long _wakesAt;
     private bool _isRunning;
 
-    public async Task<ILease> GrantAsync(TimeSpan timeToLive, CancellationToken cancellation) =>
-        await GrantAsync(new GrantLease(timeToLive) { Id = NewId() }, cancellation).ConfigureAwait(false);
-
-    public async Task<HeldLease> GrantAsync(GrantLease grant, CancellationToken cancellation)
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(grant.TimeToLive, TimeSpan.Zero, "timeToLive");
-        var sentAt = store.Now;
-        var granted = await store.DoAsync<LeaseResult>(grant with { HasPriority = true }, cancellation)
-            .ConfigureAwait(false);
-        return Keep(new HeldLease(store, granted.Id, granted.TimeToLive), sentAt);
-    }
-
-    /// <summary>Renews a lease that another client was granted, once now and then periodically.</summary>
-    /// <exception cref="StoreRefusedException">With <see cref="StoreFault.NoSuchLease"/>: it has ended.</exception>
-    public async Task<HeldLease> AdoptAsync(long id, RangeSet? scope, CancellationToken cancellation)
-    {
-        var sentAt = store.Now;
-        var renewed = await store.DoAsync<RenewResult>(new RenewLeases([id]) { LeaseScope = scope }, cancellation)
-            .ConfigureAwait(false);
-        return renewed.TimesToLive[0] is { Ticks: > 0 } timeToLive
-            ? Keep(new HeldLease(store, id, timeToLive), sentAt)
-            : throw StoreRefusedException.Of(StoreFault.NoSuchLease, $"the lease {id:x} has expired or was revoked");
-    }
-
-    /// <summary>Renews a lease that is kept in a key.</summary>
-    /// <param name="renewedAt">When its time to live began, in ticks of <see cref="StoreClient.Now"/>.</param>
-    public HeldLease Keep(IKeyLease key, TimeSpan timeToLive, long renewedAt, long id = 0) =>
-        Keep(new HeldLease(store, id, timeToLive, key), renewedAt);
-
-    private HeldLease Keep(HeldLease lease, long sentAt)
+    /// <param name="sentAt">When the grant or the last renewal was sent.</param>
+    public void Add(LeaseState lease, long sentAt)
     {
         lock (_gate)
         {
@@ -66,12 +36,10 @@ internal sealed class LeaseRenewer(StoreClient store)
         {
             Lose(lease);
         }
-
-        return lease;
     }
 
     /// <summary>Stops renewing the lease and cancels its tokens, unless it was released.</summary>
-    public void Lose(HeldLease lease)
+    public void Lose(LeaseState lease)
     {
         lock (_gate)
         {
@@ -87,7 +55,7 @@ internal sealed class LeaseRenewer(StoreClient store)
     }
 
     /// <summary>Stops renewing a lease that its holder gives up.</summary>
-    public void Release(HeldLease lease)
+    public void Release(LeaseState lease)
     {
         lock (_gate)
         {
@@ -98,7 +66,7 @@ internal sealed class LeaseRenewer(StoreClient store)
 
     public void LoseAll()
     {
-        List<HeldLease> all;
+        List<LeaseState> all;
         lock (_gate)
         {
             all = [.. _due.Values.SelectMany(static leases => leases)];
@@ -109,10 +77,10 @@ internal sealed class LeaseRenewer(StoreClient store)
     }
 
     /// <summary>Called outside the lock, because callbacks may dispose of leases.</summary>
-    private static void Signal(List<HeldLease> lost) =>
-        LossSignals.Cancel(lost.SelectMany(static lease => lease.Signals));
+    private static void Signal(List<LeaseState> lost) =>
+        LossSignals.Cancel(lost.SelectMany(static lease => new[] { lease.Lost, lease.LostUnreleased }));
 
-    private void End(HeldLease lease)
+    private void End(LeaseState lease)
     {
         lease.HasEnded = true;
         Unschedule(lease);
@@ -122,23 +90,13 @@ internal sealed class LeaseRenewer(StoreClient store)
         }
     }
 
-    /// <summary>
-    /// The client chooses lease IDs, because a store that was restored from a backup would reuse its own, and two
-    /// holders would then renew one lease. Another user could also predict the store's IDs.
-    /// </summary>
-    public static long NewId() =>
-        Math.Max(1, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
-
-    /// <summary>An ID with which a full store grants the lease from its reserve for locks.</summary>
-    public static long NewLockId() => LockWrites.LeaseId(NewId());
-
-    private void Confirm(HeldLease lease, long sentAt)
+    private void Confirm(LeaseState lease, long sentAt)
     {
         lease.Confirm(sentAt);
         Schedule(lease, lease.Rounded(sentAt + (lease.TimeToLive.Ticks / 3)));
     }
 
-    private void Schedule(HeldLease lease, long time)
+    private void Schedule(LeaseState lease, long time)
     {
         Unschedule(lease);
         if (!_due.TryGetValue(time, out var leases))
@@ -159,7 +117,7 @@ internal sealed class LeaseRenewer(StoreClient store)
         }
     }
 
-    private void Unschedule(HeldLease lease)
+    private void Unschedule(LeaseState lease)
     {
         if (_due.TryGetValue(lease.DueAt, out var leases) && leases.Remove(lease) && leases.Count == 0)
         {
@@ -169,7 +127,7 @@ internal sealed class LeaseRenewer(StoreClient store)
 
     private void Run()
     {
-        var (renew, lost) = (new List<HeldLease>(), new List<HeldLease>());
+        var (renew, lost) = (new List<LeaseState>(), new List<LeaseState>());
         while (true)
         {
             var next = TakeDue(renew, lost);
@@ -198,7 +156,7 @@ internal sealed class LeaseRenewer(StoreClient store)
     }
 
     /// <returns>When the next lease is due; null if none is left.</returns>
-    private long? TakeDue(List<HeldLease> renew, List<HeldLease> lost)
+    private long? TakeDue(List<LeaseState> renew, List<LeaseState> lost)
     {
         lock (_gate)
         {
@@ -227,7 +185,7 @@ internal sealed class LeaseRenewer(StoreClient store)
         }
     }
 
-    private async Task RenewAsync(HeldLease[] leases)
+    private async Task RenewAsync(LeaseState[] leases)
     {
         var (sentAt, key) = (store.Now, leases[0].Key);
 
@@ -256,9 +214,9 @@ internal sealed class LeaseRenewer(StoreClient store)
         });
     }
 
-    private void Settle(HeldLease[] leases, long sentAt, IReadOnlyList<TimeSpan>? timesToLive)
+    private void Settle(LeaseState[] leases, long sentAt, IReadOnlyList<TimeSpan>? timesToLive)
     {
-        var lost = new List<HeldLease>();
+        var lost = new List<LeaseState>();
         lock (_gate)
         {
             var now = store.Now;

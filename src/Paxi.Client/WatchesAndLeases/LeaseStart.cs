@@ -12,7 +12,7 @@ namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>Sends a command that starts a single-key lease, so that it cannot overwrite a successor's keys.</summary>
 /// <param name="operation">A put or a transaction.</param>
-internal sealed class LeaseStart(StoreClient store, StoreOperation operation)
+internal sealed class LeaseStart(StoreClientBase store, StoreOperation operation)
 {
     /// <summary>An attempt fails only if another write succeeds, so this many writers can compete for a key.</summary>
     private const int MaxAttempts = 100;
@@ -90,7 +90,7 @@ internal sealed class LeaseStart(StoreClient store, StoreOperation operation)
         // A key that was written before revisions were enabled has none yet.
         if (entries is [{ ModRevision: 0 }])
         {
-            var counted = await DoAsync<ConditionalResult>(StoreClient.StartingRevisions(scan)).ConfigureAwait(false);
+            var counted = await DoAsync<ConditionalResult>(RangeReader.StartingRevisions(scan)).ConfigureAwait(false);
             entries = ((ScanResult)counted.Results[0]).Entries;
         }
 
@@ -101,7 +101,7 @@ internal sealed class LeaseStart(StoreClient store, StoreOperation operation)
         {
             read = read with { Timeout = operation.Timeout, HasPriority = operation.HasPriority };
             var reply = await store.SendAsync(read, cancellation).ConfigureAwait(false);
-            return reply.Outcome == Outcome.Done ? (T)reply.Store! : throw StoreClient.Fault(reply, isRead: true);
+            return reply.Outcome == Outcome.Done ? (T)reply.Store! : throw StoreClientBase.Fault(reply, isRead: true);
         }
     }
 }

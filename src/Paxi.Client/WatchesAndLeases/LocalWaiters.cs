@@ -1,5 +1,3 @@
-using Paxi.Client.Sessions;
-
 namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
@@ -60,16 +58,8 @@ internal sealed class LocalWaiters(TimeProvider time)
         /// <summary>Completes when no earlier waiter of this client is left.</summary>
         public async Task WaitUntilEarliestAsync(CancellationToken cancellation)
         {
-            using var waking = cancellation.UnsafeRegister(static signal => ((Signal)signal!).Set(), signal);
-            if (BlockingCall.IsActive)
-            {
-                signal.Wait(Timeout.InfiniteTimeSpan);
-            }
-            else
-            {
-                await signal.WaitAsync(Timeout.InfiniteTimeSpan, CancellationToken.None).ConfigureAwait(false);
-            }
-
+            using var waking = signal.SetOn(cancellation);
+            await signal.WaitAsync(Timeout.InfiniteTimeSpan, CancellationToken.None).ConfigureAwait(false);
             cancellation.ThrowIfCancellationRequested();
         }
 

@@ -20,7 +20,7 @@ internal sealed class PageReservation(WatchBounds bounds) : IDisposable
     public bool TryHold(IEnumerable<(string Key, StoreEntry? Entry)> page)
     {
         KeyChange[] keys = [.. page.Select(static key => new KeyChange(key.Key, 0, key.Entry, null))];
-        var bytes = Watch.SizeOf(keys);
+        var bytes = WatchBuffer.SizeOf(keys);
         Hold(0);
         var fits = Limit == 1 || bytes <= SmallPageBytes || bounds.HasRoom(0, bytes);
         Limit = fits && bounds.HasRoom(0, 2L * StoreLimits.PageBytes)

@@ -6,13 +6,14 @@ using Paxi.Core.Commands;
 namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>
-/// Reads for a watch where each key has its own log, so the cursor is a position in one replica's feed. A
+/// Reads for a watch where each key has its own log, so the cursor is a position in one replica's change feed. A
 /// <see cref="KeyCursor"/> chooses the commands, and this class sends and retries them.
 /// </summary>
-internal sealed class PerKeyWatchReader(Watch watch, StoreClient store, WatchOptions options) : IWatchReader
+internal sealed class PerKeyWatchReader(
+    StoreClientBase store, KeyRange range, WatchOptions options, WatchBounds bounds) : WatchReader(store, range, bounds)
 {
     private readonly KeyCursor _keys = new(
-        watch.Range, options.FromRevision, options.NameBudget is null ? null : NameBudget.DeletedBytes)
+        range, options.FromRevision, options.NameBudget is null ? null : NameBudget.DeletedBytes)
     {
         InitialState = options.OnInitialState is null ? null : new(),
         IsBestEffort = options.IsBestEffort,
@@ -21,37 +22,26 @@ internal sealed class PerKeyWatchReader(Watch watch, StoreClient store, WatchOpt
     /// <summary>How many of its own reads have failed since it last advanced.</summary>
     private int _failures;
 
-    private long _failedAt = long.MaxValue;
-    private long _nameShare;
-
-    /// <inheritdoc cref="Watch.IsPinned"/>
-    public bool IsPinned { get; private set; }
-
-    /// <inheritdoc cref="Watch.IsCutOff"/>
-    public bool IsCutOff { get; private set; }
-
-    /// <inheritdoc cref="Watch.FailedAt"/>
-    public long FailedAt => Volatile.Read(ref _failedAt);
-
     /// <summary>What it has taken from the <see cref="NameBudget"/>.</summary>
-    public long NameShare => _nameShare;
+    private long _nameBytes;
 
-    public long ProgressRevision => 0;
+    /// <summary>
+    /// It alternates while reads fail, so the watch tries other replicas without moving the watches that are served.
+    /// </summary>
+    private bool _isPinned = true;
+    private bool _isCutOff;
 
-    private SemaphoreSlim ReadSlots =>
-        _failures > 0 || _keys.IsConfirming ? watch.Bounds.SlowReads : watch.Bounds.Reads;
+    public override ChannelKind Kind => new(WantsPrevious: false, IsPerKey: true, _isPinned, _isCutOff);
 
-    public void Pin() => IsPinned = true;
+    private SemaphoreSlim ReadSlots => _failures > 0 || _keys.IsConfirming ? Bounds.SlowReads : Bounds.Reads;
 
-    public async Task<WatchBatch> BeginAsync(CancellationToken cancellation)
+    public override async Task<long> BeginAsync(CancellationToken cancellation)
     {
-        // It joins a channel right away, or the replica could close its feed before the listener asks again.
-        IsPinned = true;
-        using var reservation = options.OnInitialState is null ? null : new PageReservation(watch.Bounds);
-        while (!_keys.IsUpToDate && watch.IsBufferEmpty)
+        using var reservation = options.OnInitialState is null ? null : new PageReservation(Bounds);
+        while (!_keys.IsUpToDate && Buffer.IsEmpty)
         {
-            await ReadKeysAsync(reservation, cancellation).ConfigureAwait(false);
-            if (watch.Failure is { } failure)
+            await ReadAsync(reservation, cancellation).ConfigureAwait(false);
+            if (Buffer.Failure is { } failure)
             {
                 throw failure;
             }
@@ -62,39 +52,36 @@ internal sealed class PerKeyWatchReader(Watch watch, StoreClient store, WatchOpt
             }
         }
 
-        store.Watches.IsPerKey = true;
-        return new WatchBatch([], 0);
+        return 0;
     }
 
-    public Task CatchUpAsync(WatchCursor cursor, CancellationToken cancellation) =>
-        ReadKeysAsync(reservation: null, cancellation);
+    public override Task CatchUpAsync(CancellationToken cancellation) => ReadAsync(reservation: null, cancellation);
 
-    public void OnChannelAnswered(WatchCursor end, long revision)
+    /// <summary>The next read is pinned, because a refusal of that comes at once.</summary>
+    public override void OnChannelRefused() => _isPinned = true;
+
+    /// <summary>The index of a position identifies its feed.</summary>
+    public override bool IsFromOtherFeed(in ChannelPage page) => Cursor.Index != page.End.Index;
+
+    public override void Take(in ChannelPage page)
     {
-        if (watch.IsShared && watch.Cursor.Index != end.Index)
-        {
-            // The page is from another feed.
-            watch.Release();
-        }
+        Advance(_keys.Follow(page.Changes, page.End));
+        CanUseChannel = Buffer.Failure is null && !_keys.HasUncertainKeys;
     }
 
-    public bool CanTakePageFrom(WatchCursor start) => true;
-
-    public void Take(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor end)
+    public override void Close()
     {
-        TakeKeys(_keys.Follow(changes, end));
-        if (_keys.HasUncertainKeys)
-        {
-            watch.Release();
-        }
+        base.Close();
+        options.NameBudget?.Return(_nameBytes);
     }
 
-    private async Task ReadKeysAsync(PageReservation? reservation, CancellationToken cancellation)
+    private async Task ReadAsync(PageReservation? reservation, CancellationToken cancellation)
     {
+        CanUseChannel = false;
         if (_keys.Pauses)
         {
-            await store.SleepAsync(KeyCursor.PollInterval, cancellation).ConfigureAwait(false);
-            store.ThrowIfEnded(cancellation);
+            await Store.SleepAsync(KeyCursor.PollInterval, cancellation).ConfigureAwait(false);
+            Store.ThrowIfEnded(cancellation);
         }
 
         var command = _keys.Next(WatchHold.AtOnce);
@@ -108,24 +95,18 @@ internal sealed class PerKeyWatchReader(Watch watch, StoreClient store, WatchOpt
             return;
         }
 
+        // A page that does not fit is read again with a lower limit.
         if (reply.Store is KeyPage page
             && reservation?.TryHold(page.Keys.Select(static key => (key.Key, key.Entry))) == false)
         {
             return;
         }
 
-        lock (watch.Gate)
-        {
-            TakeKeys(_keys.Take(reply));
-            if (watch.Failure is null && _keys is { IsUpToDate: true, Pauses: false })
-            {
-                watch.JoinChannel();
-            }
-        }
-
+        Advance(_keys.Take(reply));
+        CanUseChannel = Buffer.Failure is null && _keys is { IsUpToDate: true, Pauses: false };
         if (reply.Outcome != Outcome.Done)
         {
-            await store.PauseAsync(failures: 0, cancellation).ConfigureAwait(false);
+            await Store.PauseAsync(failures: 0, cancellation).ConfigureAwait(false);
         }
         else if (reply.Store is KeyPage && options.OnPageListed is { } onListed)
         {
@@ -140,41 +121,37 @@ internal sealed class PerKeyWatchReader(Watch watch, StoreClient store, WatchOpt
         await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
-            using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, store.Closed);
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Store.Closed);
             var sent = command with
             {
                 HasPriority = !_keys.IsConfirming,
-                IsPinned = IsPinned && command.FollowsWatches,
+                IsPinned = _isPinned && command.FollowsWatches,
             };
-            var reply = await store.SendAsync(sent, ended.Token).ConfigureAwait(false);
+            var reply = await Store.SendAsync(sent, ended.Token).ConfigureAwait(false);
             if (reply.Outcome == Outcome.Done)
             {
-                // A replica may open its feed and then refuse the scan.
-                _failures = command is ReadChanges { FromRevision: 0 } ? _failures : 0;
-                Volatile.Write(ref _failedAt, long.MaxValue);
-                watch.OnAnswered();
-                IsCutOff = command is ReadChanges ? WatchHold.CutOffRanges(reply) > 0 : IsCutOff;
+                OnSucceeded(command, reply);
                 return reply;
             }
 
-            store.ThrowIfEnded(cancellation);
+            Store.ThrowIfEnded(cancellation);
             if (_keys.Survives(command, reply))
             {
                 _failures += KeyCursor.IsRefusedScan(command, reply) && !_keys.IsConfirming ? 1 : 0;
                 return reply;
             }
 
-            if (!store.IsTransient(reply))
+            if (!Store.IsTransient(reply))
             {
-                throw StoreClient.Fault(reply, isRead: true);
+                throw StoreClientBase.Fault(reply, isRead: true);
             }
 
-            IsPinned = !IsPinned;
-            Volatile.Write(ref _failedAt, Math.Min(_failedAt, store.Now));
+            _isPinned = !_isPinned;
+            options.Progress?.RecordFailure(Store.Now);
             if (_failures++ > 0)
             {
                 // It keeps its slot, which limits the rate of attempts however many watches fail.
-                await store.PauseAsync(_failures - 2, ended.Token).ConfigureAwait(false);
+                await Store.PauseAsync(_failures - 2, ended.Token).ConfigureAwait(false);
             }
 
             return null;
@@ -185,18 +162,28 @@ internal sealed class PerKeyWatchReader(Watch watch, StoreClient store, WatchOpt
         }
     }
 
-    private void TakeKeys(WatchBatch? batch)
+    private void OnSucceeded(StoreCommand command, Reply reply)
     {
-        watch.Cursor = _keys.Position;
-        if (options.NameBudget?.TryGrow(ref _nameShare, _keys.NameBytes) == false)
+        OnAnswered();
+        options.Progress?.ClearFailure();
+        _isCutOff = command is ReadChanges ? WatchHold.CutOffRanges(reply) > 0 : _isCutOff;
+
+        // Opening a feed is no advance, because the replica may then refuse the scan.
+        _failures = command is ReadChanges { FromRevision: 0 } ? _failures : 0;
+    }
+
+    /// <summary>Follows the key cursor, and buffers what it has reported unless its keys exceed the budget.</summary>
+    private void Advance(WatchBatch? batch)
+    {
+        Cursor = _keys.Position;
+        if (options.NameBudget?.TryGrow(ref _nameBytes, _keys.NameBytes) == false)
         {
-            watch.Failure = NameBudget.Refusal();
+            Buffer.Failure = NameBudget.Refusal();
             _keys.Abandon();
-            watch.Release();
         }
         else if (batch is not null)
         {
-            watch.Enqueue(batch, Watch.SizeOf(batch.Changes));
+            Buffer.Add(batch, WatchBuffer.SizeOf(batch.Changes));
         }
     }
 }

@@ -21,12 +21,21 @@ namespace Paxi.Client.WatchesAndLeases;
 // transaction or in SendAsync fail with NoOrder.
 
 /// <summary>Executes a <see cref="Scan"/>. Without a total order, it uses <see cref="ScanKeys"/>.</summary>
-internal sealed class RangeReader(StoreClient store)
+internal sealed class RangeReader(StoreClientBase store, Func<Command, CancellationToken, Task<Reply>> send)
 {
     /// <summary>Each read may return a value of 1 MiB.</summary>
     private const int ReadsAtOnce = 64;
 
     private volatile bool _hasNoOrder;
+
+    /// <summary>
+    /// The scan of one key as a command that counts as a write, which gives the key a revision where each key has its
+    /// own log. It changes no value: its condition always holds, and only makes the gateway ask for revisions.
+    /// </summary>
+    public static Conditional StartingRevisions(Scan scan) => new(
+        [new Condition(scan.Range, EntryField.ModRevision, Relation.Greater) { Number = -1 }],
+        [scan],
+        [new DeleteRange(scan.Range)]);
 
     public async Task<ScanResult> PageAsync(Scan scan, CancellationToken cancellation)
     {
@@ -46,6 +55,31 @@ internal sealed class RangeReader(StoreClient store)
         return scan.CountOnly
             ? await CountAsync(scan, cancellation).ConfigureAwait(false)
             : await ReadAsync(scan, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>All pages of a scan in the order of keys, at the revision of the first if there is one.</summary>
+    public async IAsyncEnumerable<StoreEntry> ScanAsync(
+        Scan scan, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var page = await PageAsync(scan, cancellation).ConfigureAwait(false);
+            foreach (var entry in page.Entries)
+            {
+                yield return entry;
+            }
+
+            if (!page.HasMore)
+            {
+                yield break;
+            }
+
+            scan = scan with
+            {
+                Range = scan.Range.After(page.Entries[^1].Key),
+                Revision = scan.Revision == 0 ? page.Revision : scan.Revision,
+            };
+        }
     }
 
     private static void Check(Scan scan)
@@ -68,25 +102,20 @@ internal sealed class RangeReader(StoreClient store)
 
         if (scan.Limit < 0)
         {
-            throw StoreClient.Fault(
+            throw StoreClientBase.Fault(
                 Replies.Failed("the limit and the revisions of a scan are 0 or more", FailureKind.Invalid));
         }
     }
 
     private async Task<ScanResult> CountAsync(Scan scan, CancellationToken cancellation)
     {
-        scan = scan with { KeysOnly = true, Limit = 0 };
-        for (var count = 0L; ;)
+        var (keys, count) = (scan with { CountOnly = false, KeysOnly = true, Limit = 0 }, 0L);
+        await foreach (var _ in ScanAsync(keys, cancellation).ConfigureAwait(false))
         {
-            var page = await ReadAsync(scan, cancellation).ConfigureAwait(false);
-            count += page.Entries.Count;
-            if (!page.HasMore)
-            {
-                return new ScanResult([], count, HasMore: false);
-            }
-
-            scan = scan with { Range = scan.Range.After(page.Entries[^1].Key) };
+            count++;
         }
+
+        return new ScanResult([], count, HasMore: false);
     }
 
     /// <summary>
@@ -162,7 +191,13 @@ internal sealed class RangeReader(StoreClient store)
         if (!hasRevisions)
         {
             var plain = new Get(key) { Mode = scan.Mode ?? ReadMode.Log, Timeout = scan.Timeout };
-            return await store.GetAsync(plain, cancellation).ConfigureAwait(false) is { } value
+            var reply = await send(plain, cancellation).ConfigureAwait(false);
+            if (reply.Outcome != Outcome.Done)
+            {
+                throw StoreClientBase.ExceptionFor(scan, reply, cancellation);
+            }
+
+            return reply.Value is { } value
                 ? new StoreEntry(key, scan.KeysOnly ? default : value, 0, 0, 1, 0)
                 : null;
         }

@@ -9,28 +9,26 @@ internal sealed class Signal(TimeProvider time)
 
     public void Set() => Volatile.Read(ref _set).TrySetResult();
 
+    public CancellationTokenRegistration SetOn(CancellationToken cancellation) =>
+        cancellation.UnsafeRegister(static signal => ((Signal)signal!).Set(), this);
+
     /// <summary>
     /// Waits until the signal is set, the timeout expires, or the wait is cancelled. It never throws, so check the
-    /// state afterwards.
+    /// state afterwards. Inside a <see cref="BlockingCall"/>, it blocks the thread and ignores the token.
     /// </summary>
     /// <returns>Whether it was set.</returns>
     public async ValueTask<bool> WaitAsync(TimeSpan longest, CancellationToken cancellation)
     {
         var set = _set.Task;
-        await set.WaitAsync(longest, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return Reset(set);
-    }
+        if (BlockingCall.IsActive)
+        {
+            BlockingCall.Wait(set, longest);
+        }
+        else
+        {
+            await set.WaitAsync(longest, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
 
-    /// <summary>Blocks the thread until the signal is set, for use inside a <see cref="BlockingCall"/>.</summary>
-    public bool Wait(TimeSpan longest)
-    {
-        var set = _set.Task;
-        BlockingCall.Wait(set, longest);
-        return Reset(set);
-    }
-
-    private bool Reset(Task set)
-    {
         if (!set.IsCompleted)
         {
             return false;

@@ -11,7 +11,8 @@ namespace Paxi.Client.WatchesAndLeases;
 /// The leases of a client where each key has its own log (<see cref="KeyLeases"/>). Granting one writes nothing. The
 /// first put with its ID gives it its key, and from then on the <see cref="LeaseRenewer"/> renews that key.
 /// </summary>
-internal sealed class SingleKeyLeases(StoreClient store)
+internal sealed class SingleKeyLeases(
+    StoreClientBase store, LeaseManager leases, Func<Command, CancellationToken, Task<Reply>> send)
 {
     private readonly ConcurrentDictionary<long, Binding> _held = [];
     private volatile bool _isUsed;
@@ -26,12 +27,13 @@ internal sealed class SingleKeyLeases(StoreClient store)
         {
             if (!_isUsed)
             {
-                return await store.Leases.GrantAsync(timeToLive, cancellation).ConfigureAwait(false);
+                var grant = new GrantLease(timeToLive) { Id = LeaseManager.NewId() };
+                return await leases.GrantAsync(grant, cancellation).ConfigureAwait(false);
             }
         }
         catch (StoreRefusedException refused) when (refused.Fault == StoreFault.NoOrder)
         {
-            if (await store.KindAsync(cancellation).ConfigureAwait(false) != StoreKind.PerKey)
+            if (!await store.HasKeyLogsAsync(cancellation).ConfigureAwait(false))
             {
                 throw;
             }
@@ -43,21 +45,20 @@ internal sealed class SingleKeyLeases(StoreClient store)
         Binding binding;
         do
         {
-            binding = new Binding(KeyLeases.NewId(timeToLive, LeaseRenewer.NewId()));
+            binding = new Binding(KeyLeases.NewId(timeToLive, LeaseManager.NewId()));
         }
         while (!_held.TryAdd(binding.Id, binding));
 
-        var lease = store.Leases.Keep(binding, KeyLeases.TimeToLiveOf(binding.Id), store.Now, binding.Id);
+        var lease = leases.Keep(binding, KeyLeases.TimeToLiveOf(binding.Id), store.Now, binding.Id);
         binding.Lease = lease;
         lease.Lost.UnsafeRegister(_ => _held.TryRemove(binding.Id, out var _), null);
         return lease;
     }
 
     /// <summary>Sends a command. A put with a lease of this client starts that lease on its key.</summary>
-    public Task<Reply> SendAsync(
-        StoreCommand command, Func<Command, CancellationToken, Task<Reply>> send, CancellationToken cancellation) =>
+    public Task<Reply> SendAsync(StoreCommand command, CancellationToken cancellation) =>
         !_held.IsEmpty && command is StoreOperation operation && PutsOf(operation).Any(IsOwn)
-            ? SendStartingAsync(operation, send, cancellation)
+            ? SendStartingAsync(operation, cancellation)
             : send(command, cancellation);
 
     private static IEnumerable<Put> PutsOf(StoreOperation operation) => operation switch
@@ -75,8 +76,7 @@ internal sealed class SingleKeyLeases(StoreClient store)
         _ => [],
     };
 
-    private async Task<Reply> SendStartingAsync(
-        StoreOperation operation, Func<Command, CancellationToken, Task<Reply>> send, CancellationToken cancellation)
+    private async Task<Reply> SendStartingAsync(StoreOperation operation, CancellationToken cancellation)
     {
         var bound = new List<Binding>();
         foreach (var put in PutsOf(operation))

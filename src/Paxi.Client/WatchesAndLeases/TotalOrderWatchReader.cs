@@ -1,4 +1,3 @@
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Client.Sessions;
@@ -6,24 +5,26 @@ using Paxi.Client.Sessions;
 namespace Paxi.Client.WatchesAndLeases;
 
 /// <summary>Reads for a watch where the protocol has a total order, so the cursor is valid at every replica.</summary>
-internal sealed class TotalOrderWatchReader(Watch watch, StoreClient store, WatchOptions options) : IWatchReader
+internal sealed class TotalOrderWatchReader(
+    StoreClientBase store, KeyRange range, WatchOptions options, WatchBounds bounds) : WatchReader(store, range, bounds)
 {
-    private long _seen;
+    private long _seenRevision;
 
     /// <summary>
     /// The last batch has part of the cursor's revision, so the listener is notified when that revision is complete.
     /// </summary>
-    private bool _isUnfinished;
+    private bool _hasPartialRevision;
 
     /// <summary>Set until it has read all that the nearest replica has executed.</summary>
     private bool _readsLocally = options is { BeginsLocally: true, FromRevision: > 0 };
 
-    /// <inheritdoc cref="Watch.Seen"/>
-    public long Seen => Volatile.Read(ref _seen);
+    public override ChannelKind Kind => new() { WantsPrevious = options.WantsPrevious };
 
-    public long ProgressRevision => watch.Cursor.Revision - 1;
+    public override long SeenRevision => Volatile.Read(ref _seenRevision);
 
-    public async Task<WatchBatch> BeginAsync(CancellationToken cancellation)
+    public override long ProgressRevision => Cursor.Revision - 1;
+
+    public override async Task<long> BeginAsync(CancellationToken cancellation)
     {
         var from = options.FromRevision;
         var page = await ReadAsync(new WatchCursor(from, 0), cancellation).ConfigureAwait(false);
@@ -31,52 +32,70 @@ internal sealed class TotalOrderWatchReader(Watch watch, StoreClient store, Watc
         // A watch that starts in the future joins the others, and drops the changes before its first revision.
         var isAhead = from == 0 || from > page.Revision;
         TakeOwn(isAhead ? page with { NextRevision = page.Revision + 1, NextIndex = 0 } : page);
-        return new WatchBatch([], isAhead ? page.Revision : from - 1);
+        return isAhead ? page.Revision : from - 1;
     }
 
-    public async Task CatchUpAsync(WatchCursor cursor, CancellationToken cancellation) =>
-        TakeOwn(await ReadAsync(cursor, cancellation).ConfigureAwait(false));
+    public override async Task CatchUpAsync(CancellationToken cancellation) =>
+        TakeOwn(await ReadAsync(Cursor, cancellation).ConfigureAwait(false));
 
-    public void OnChannelAnswered(WatchCursor end, long revision) =>
-        Volatile.Write(ref _seen, Math.Max(_seen, revision));
+    public override void OnChannelAnswered(long storeRevision) => OnAnswered(storeRevision);
 
     /// <summary>
     /// Changes do not carry their index, so a watch in the middle of a revision needs a page that begins exactly there.
     /// </summary>
-    public bool CanTakePageFrom(WatchCursor start) => watch.Cursor.Index <= 0 || watch.Cursor == start;
+    public override bool CanTake(in ChannelPage page) =>
+        base.CanTake(page) && (Cursor.Index <= 0 || Cursor == page.Start);
 
-    public void Take(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor end)
+    public override void Take(in ChannelPage page) => Take(page.Changes, page.Bytes, page.End);
+
+    private static KeyChange[] From(long revision, IReadOnlyList<KeyChange> changes) =>
+        [.. changes.SkipWhile(change => change.Revision < revision)];
+
+    private void TakeOwn(ChangesResult page)
     {
-        var first = Math.Max(watch.Cursor.Revision, options.FromRevision);
+        OnAnswered(page.Revision);
+        Take(page.Changes, WatchBuffer.SizeOf(page.Changes), WatchCursor.After(page));
+        CanUseChannel = page.NextRevision > page.Revision;
+    }
+
+    private void Take(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor end)
+    {
+        var first = Math.Max(Cursor.Revision, options.FromRevision);
         if (changes.Count > 0 && changes[0].Revision < first)
         {
             changes = From(first, changes);
         }
 
-        var finishes = _isUnfinished && end.Revision > watch.Cursor.Revision;
-        watch.Cursor = end;
-        if (changes.Count > 0 || finishes)
+        var completesRevision = _hasPartialRevision && end.Revision > Cursor.Revision;
+        Cursor = end;
+        if (changes.Count > 0 || completesRevision)
         {
-            _isUnfinished = changes.Count > 0 && changes[^1].Revision == end.Revision;
-            watch.Enqueue(new WatchBatch(changes, end.Revision - 1), bytes);
+            _hasPartialRevision = changes.Count > 0 && changes[^1].Revision == end.Revision;
+            Buffer.Add(new WatchBatch(changes, end.Revision - 1), bytes);
         }
-        else if (watch.IsProgressDue)
+    }
+
+    private void OnAnswered(long storeRevision)
+    {
+        OnAnswered();
+        for (var seen = SeenRevision; seen < storeRevision; seen = SeenRevision)
         {
-            watch.Wake();
+            Interlocked.CompareExchange(ref _seenRevision, storeRevision, seen);
         }
     }
 
     private async Task<ChangesResult> ReadAsync(WatchCursor from, CancellationToken cancellation)
     {
         // A read from the current revision returns no changes. Blocking reads are bounded by their threads.
-        var reads = from.Revision == 0 || BlockingCall.IsActive ? null : watch.Bounds.Reads;
+        var reads = from.Revision == 0 || BlockingCall.IsActive ? null : Bounds.Reads;
         await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
-            var (read, seen) = (from.Read([watch.Range], watch.WantsPrevious), Seen);
+            var read = from.Read([Range], options.WantsPrevious);
+            var seen = SeenRevision;
             if (_readsLocally)
             {
-                var local = await store
+                var local = await Store
                     .DoWithRetriesAsync<ChangesResult>(read with { Mode = ReadMode.Any }, cancellation)
                     .ConfigureAwait(false);
                 _readsLocally = local.NextRevision <= local.Revision;
@@ -88,7 +107,7 @@ internal sealed class TotalOrderWatchReader(Watch watch, StoreClient store, Watc
                 }
             }
 
-            var page = await store.DoWithRetriesAsync<ChangesResult>(read, cancellation).ConfigureAwait(false);
+            var page = await Store.DoWithRetriesAsync<ChangesResult>(read, cancellation).ConfigureAwait(false);
             return page.Revision >= seen ? page : throw StoreRefusedException.WentBack(seen, page.Revision);
         }
         finally
@@ -96,21 +115,4 @@ internal sealed class TotalOrderWatchReader(Watch watch, StoreClient store, Watc
             reads?.Release();
         }
     }
-
-    private void TakeOwn(ChangesResult page)
-    {
-        watch.OnAnswered();
-        lock (watch.Gate)
-        {
-            Volatile.Write(ref _seen, Math.Max(_seen, page.Revision));
-            Take(page.Changes, Watch.SizeOf(page.Changes), WatchCursor.After(page));
-            if (page.NextRevision > page.Revision)
-            {
-                watch.JoinChannel();
-            }
-        }
-    }
-
-    private static KeyChange[] From(long revision, IReadOnlyList<KeyChange> changes) =>
-        [.. changes.SkipWhile(change => change.Revision < revision)];
 }

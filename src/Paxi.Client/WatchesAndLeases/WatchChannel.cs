@@ -17,8 +17,10 @@ namespace Paxi.Client.WatchesAndLeases;
 /// </remarks>
 /// <param name="number">Unique in the client.</param>
 /// <param name="members">The watches that it serves now.</param>
+/// <param name="channelCount">How many channels the client has now.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing to release.")]
-internal sealed class WatchChannel(StoreClient store, int number, ChannelKind kind, Func<WatchGroup> members)
+internal sealed class WatchChannel(
+    StoreClientBase store, int number, ChannelKind kind, Func<WatchGroup> members, Func<int> channelCount)
 {
     /// <summary>
     /// The minimum time between two reads of a client, so that the changes of a busy store arrive in batches.
@@ -29,30 +31,30 @@ internal sealed class WatchChannel(StoreClient store, int number, ChannelKind ki
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(80);
 
     private readonly CancellationTokenSource _stopped = new();
-    private TaskCompletionSource _renewed = NewSource();
+    private TaskCompletionSource _replaceRead = NewSource();
     private bool _needsLinearizable;
 
-    private enum Found
+    private enum ReadResult
     {
         /// <summary>Changes, or progress after a wait.</summary>
-        News,
+        Progress,
 
         /// <summary>A page that does not reach the store's revision.</summary>
-        More,
+        HasMore,
 
         /// <summary>Nothing, without a wait.</summary>
-        Nothing,
-        NoAnswer,
+        Empty,
+        Failed,
     }
 
     /// <summary>Replaces the pending read, because a watch has joined.</summary>
-    public void Renew() => Volatile.Read(ref _renewed).TrySetResult();
+    public void ReplaceRead() => Volatile.Read(ref _replaceRead).TrySetResult();
 
     /// <summary>Sends the next read now, and makes it linearizable.</summary>
     public void CatchUp()
     {
-        Interlocked.Exchange(ref _needsLinearizable, true);
-        Renew();
+        RequireLinearizableRead();
+        ReplaceRead();
     }
 
     public void Stop() => _ = _stopped.CancelAsync();
@@ -60,31 +62,31 @@ internal sealed class WatchChannel(StoreClient store, int number, ChannelKind ki
     public async Task RunAsync()
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token, store.Closed);
-        var (interval, failures) = (MinInterval, 0);
-        Task replaced = Task.CompletedTask;
+        var (interval, failures) = (MinInterval.Ticks, 0);
+        Task replacedRead = Task.CompletedTask;
         while (!ended.IsCancellationRequested)
         {
-            var renewed = NewSource();
-            Interlocked.Exchange(ref _renewed, renewed);
-            var soonest = store.Now + (MinInterval.Ticks * store.Watches.Count);
-            var reading = ReadAsync(members(), renewed.Task, ended.Token);
+            var replace = NewSource();
+            Interlocked.Exchange(ref _replaceRead, replace);
+            var earliestNext = store.Now + (MinInterval.Ticks * channelCount());
+            var read = ReadAsync(members(), replace.Task, ended.Token);
 
             // A replaced read is not cancelled, because no watch would get any changes if watches joined faster than
             // answers arrive. The replica answers it when its successor arrives. At most two reads are in flight.
-            await Task.WhenAny(reading, Task.WhenAll(renewed.Task, replaced)).ConfigureAwait(false);
-            replaced = reading.IsCompleted ? replaced : reading;
-            var found = reading.IsCompleted ? await reading.ConfigureAwait(false) : Found.News;
-            failures = found == Found.NoAnswer ? failures + 1 : 0;
-            if (found == Found.NoAnswer)
+            await Task.WhenAny(read, Task.WhenAll(replace.Task, replacedRead)).ConfigureAwait(false);
+            replacedRead = read.IsCompleted ? replacedRead : read;
+            var result = read.IsCompleted ? await read.ConfigureAwait(false) : ReadResult.Progress;
+            failures = result == ReadResult.Failed ? failures + 1 : 0;
+            if (result == ReadResult.Failed)
             {
                 await store.PauseAsync(failures - 1, ended.Token).ConfigureAwait(false);
             }
-            else if (found != Found.More)
+            else if (result != ReadResult.HasMore)
             {
-                var pause = Math.Max(soonest - store.Now, found == Found.Nothing ? interval.Ticks : 0);
-                interval = found == Found.News
-                    ? MinInterval
-                    : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, PollInterval.Ticks));
+                // Polls that find nothing become less frequent.
+                var isEmpty = result == ReadResult.Empty;
+                var pause = Math.Max(earliestNext - store.Now, isEmpty ? interval : 0);
+                interval = isEmpty ? Math.Min(2 * interval, PollInterval.Ticks) : MinInterval.Ticks;
                 await store.SleepAsync(TimeSpan.FromTicks(pause), ended.Token).ConfigureAwait(false);
             }
         }
@@ -92,77 +94,86 @@ internal sealed class WatchChannel(StoreClient store, int number, ChannelKind ki
 
     private static TaskCompletionSource NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private async Task<Found> ReadAsync(WatchGroup group, Task renewed, CancellationToken cancellation)
+    private void RequireLinearizableRead() => Interlocked.Exchange(ref _needsLinearizable, true);
+
+    private async Task<ReadResult> ReadAsync(WatchGroup group, Task replaced, CancellationToken cancellation)
     {
         if (group.NextRead(out var seen) is not { } read)
         {
-            return Found.Nothing;
+            return ReadResult.Empty;
         }
 
         // Where each key has its own log, there is no linearizable read of changes.
-        var isHeld = !Interlocked.Exchange(ref _needsLinearizable, false) || store.Watches.IsPerKey;
+        var isHeld = !Interlocked.Exchange(ref _needsLinearizable, false) || kind.IsPerKey;
         var sentAt = store.Now;
-        Reply? reply = null;
-        try
-        {
-            var sent = isHeld ? WatchHold.Of(read, number) with { IsPinned = kind.IsPinned } : read;
-            reply = await store.SendAsync(sent, cancellation).ConfigureAwait(false);
-        }
-        catch (Exception)
-        {
-            // A custom IPaxiClient threw. Each listener gets that exception from its own read.
-        }
-
+        var reply = await TrySendAsync(read, isHeld, cancellation).ConfigureAwait(false);
         if (reply is not { Outcome: Outcome.Done, Store: ChangesResult page })
         {
-            // Where each key has its own log, the replica may still serve some of the ranges.
-            if (reply is null || !store.IsTransient(reply)
-                || (store.Watches.IsPerKey && reply.FailureKind == FailureKind.Unavailable))
+            if (reply is null || IsRefusal(reply))
             {
-                group.Release();
+                group.OnRefused();
             }
 
-            Volatile.Write(ref _needsLinearizable, true);
-            return Found.NoAnswer;
+            RequireLinearizableRead();
+            return ReadResult.Failed;
         }
 
         if (page.Revision < seen && isHeld)
         {
-            Volatile.Write(ref _needsLinearizable, true);
-            return Found.Nothing;
+            // The replica may only be behind.
+            RequireLinearizableRead();
+            return ReadResult.Empty;
         }
 
         if (page.Revision < seen)
         {
             // The read is linearizable, and was sent after that revision was seen. No lagging replica can explain this.
-            group.Reset(page.Revision);
-            return Found.NoAnswer;
+            group.OnStoreReset(page.Revision);
+            return ReadResult.Failed;
         }
 
-        group.Share(read, page);
-        if (store.Watches.IsPerKey && WatchHold.CutOffRanges(reply) != (kind.IsCutOff ? read.Ranges.Count : 0))
+        group.Distribute(read, page);
+        if (kind.IsPerKey && WatchHold.CutOffRanges(reply) != (kind.IsCutOff ? read.Ranges.Count : 0))
         {
             // The answer does not name the ranges, so each watch asks for itself and then joins a channel of its kind.
-            group.Release();
+            group.OnRefused();
         }
 
-        if (page.NextRevision <= page.Revision || page.Changes.Count > 0)
+        if (page.NextRevision <= page.Revision)
         {
-            return page.NextRevision <= page.Revision ? Found.More : Found.News;
+            return ReadResult.HasMore;
         }
 
-        if (!isHeld)
+        var hasWaited = replaced.IsCompleted || store.Now - sentAt >= WatchHold.MaxDuration.Ticks / 2;
+        if (page.Changes.Count > 0 || (isHeld && hasWaited))
         {
-            return Found.Nothing;
+            return ReadResult.Progress;
         }
 
-        if (renewed.IsCompleted || store.Now - sentAt >= WatchHold.MaxDuration.Ticks / 2)
+        if (isHeld)
         {
-            return Found.News;
+            // A replica that does not hold the read may also not report that it is cut off.
+            RequireLinearizableRead();
         }
 
-        // A replica that does not hold reads also does not report that it is cut off.
-        Volatile.Write(ref _needsLinearizable, true);
-        return Found.Nothing;
+        return ReadResult.Empty;
     }
+
+    /// <summary>Returns null if a custom client threw. Each listener gets that exception from its own read.</summary>
+    private async Task<Reply?> TrySendAsync(ReadChanges read, bool isHeld, CancellationToken cancellation)
+    {
+        try
+        {
+            var sent = isHeld ? WatchHold.Of(read, number) with { IsPinned = kind.IsPinned } : read;
+            return await store.SendAsync(sent, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Where each key has its own log, a replica that is unavailable may still serve some ranges.</summary>
+    private bool IsRefusal(Reply reply) =>
+        !store.IsTransient(reply) || (kind.IsPerKey && reply.FailureKind == FailureKind.Unavailable);
 }

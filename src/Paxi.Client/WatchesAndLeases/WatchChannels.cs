@@ -7,7 +7,7 @@ namespace Paxi.Client.WatchesAndLeases;
 /// Assigns the watches of a client that are up to date to <see cref="WatchChannel"/>s. Watches of the same range
 /// share a channel, and a channel runs only while it has watches.
 /// </summary>
-internal sealed class WatchChannels(StoreClient store)
+internal sealed class WatchChannels(StoreClientBase store)
 {
     /// <summary>One range of each read is reserved to encode the <see cref="WatchHold"/>.</summary>
     public const int MaxRanges = StoreLimits.WatchedRanges - 1;
@@ -22,45 +22,38 @@ internal sealed class WatchChannels(StoreClient store)
 
     public int Count => _channels.Count;
 
-    /// <summary>Whether each key has its own log. It is set before the first such watch is added.</summary>
-    public bool IsPerKey { get; set; }
-
-    public WatchBounds Bounds { get; } = new();
-
-    public void Add(Watch watch)
+    public void Add(IChannelMember watch, KeyRange range, ChannelKind kind)
     {
         lock (_gate)
         {
-            var key = KeyOf(watch);
-            if (!_byRange.TryGetValue(key, out var members))
+            if (!_byRange.TryGetValue((range, kind), out var members))
             {
-                _byRange[key] = members = WithRoom(key.Kind);
-                members.Watches[watch.Range] = [];
-                members.Bytes += watch.Range.Start.Length + watch.Range.End.Length;
+                _byRange[(range, kind)] = members = WithRoom(kind);
+                members.Watches[range] = [];
+                members.Bytes += range.Start.Length + range.End.Length;
             }
 
-            members.Watches[watch.Range].Add(watch);
+            members.Watches[range].Add(watch);
             members.Group = null;
-            members.Channel.Renew();
+            members.Channel.ReplaceRead();
         }
     }
 
-    public void Remove(Watch watch)
+    public void Remove(IChannelMember watch, KeyRange range, ChannelKind kind)
     {
         lock (_gate)
         {
-            var key = KeyOf(watch);
-            if (!_byRange.TryGetValue(key, out var members) || !members.Watches[watch.Range].Remove(watch))
+            if (!_byRange.TryGetValue((range, kind), out var members) || !members.Watches[range].Remove(watch))
             {
                 return;
             }
 
             members.Group = null;
-            if (members.Watches[watch.Range].Count == 0)
+            if (members.Watches[range].Count == 0)
             {
-                _byRange.Remove(key);
-                members.Watches.Remove(watch.Range);
-                members.Bytes -= watch.Range.Start.Length + watch.Range.End.Length;
+                _byRange.Remove((range, kind));
+                members.Watches.Remove(range);
+                members.Bytes -= range.Start.Length + range.End.Length;
             }
 
             if (members.Watches.Count == 0)
@@ -71,17 +64,14 @@ internal sealed class WatchChannels(StoreClient store)
         }
     }
 
-    /// <summary>Makes the watch's channel read up to the store's current revision without delay.</summary>
-    public void CatchUp(Watch watch)
+    /// <summary>Makes the range's channel read up to the store's current revision without delay.</summary>
+    public void CatchUp(KeyRange range, ChannelKind kind)
     {
         lock (_gate)
         {
-            _byRange.GetValueOrDefault(KeyOf(watch))?.Channel.CatchUp();
+            _byRange.GetValueOrDefault((range, kind))?.Channel.CatchUp();
         }
     }
-
-    private static (KeyRange Range, ChannelKind Kind) KeyOf(Watch watch) =>
-        (watch.Range, new ChannelKind(watch.WantsPrevious, watch.IsPinned, watch.IsCutOff));
 
     private Members WithRoom(ChannelKind kind)
     {
@@ -90,9 +80,9 @@ internal sealed class WatchChannels(StoreClient store)
         if (members is null)
         {
             _channels.Add(members = new Members(kind));
-            members.Channel = new WatchChannel(
-                store, _lastNumber = (_lastNumber % int.MaxValue) + 1, kind, () => GroupOf(members));
-            StoreClient.Detach(members.Channel.RunAsync);
+            _lastNumber = (_lastNumber % int.MaxValue) + 1;
+            members.Channel = new WatchChannel(store, _lastNumber, kind, () => GroupOf(members), () => Count);
+            StoreClientBase.Detach(members.Channel.RunAsync);
         }
 
         return members;
@@ -110,7 +100,7 @@ internal sealed class WatchChannels(StoreClient store)
     {
         public ChannelKind Kind => kind;
 
-        public Dictionary<KeyRange, HashSet<Watch>> Watches { get; } = [];
+        public Dictionary<KeyRange, HashSet<IChannelMember>> Watches { get; } = [];
 
         /// <summary>The total size of the ranges' bounds.</summary>
         public int Bytes { get; set; }

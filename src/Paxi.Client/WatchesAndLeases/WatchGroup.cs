@@ -2,11 +2,12 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Client.WatchesAndLeases;
 
-/// <summary>The watches that one <see cref="ReadChanges"/> serves.</summary>
-internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, bool wantsPrevious)
+/// <summary>A snapshot of the watches that one <see cref="ReadChanges"/> serves.</summary>
+internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<IChannelMember>> watches, bool wantsPrevious)
 {
     private readonly List<KeyRange> _ranges = [.. watches.Keys];
-    private readonly List<Watch[]> _watches = [.. watches.Values.Select(static sameRange => sameRange.ToArray())];
+    private readonly List<IChannelMember[]> _byRange = [.. watches.Values.Select(static same => same.ToArray())];
+    private readonly List<IChannelMember> _all = [.. watches.Values.SelectMany(static same => same)];
 
     /// <summary>The read for the watch that is furthest behind; null if none is left.</summary>
     /// <param name="seen">The highest revision of the store that one of them has seen so far.</param>
@@ -14,15 +15,12 @@ internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, b
     {
         WatchCursor? min = null;
         seen = 0;
-        foreach (var sameRange in _watches)
+        foreach (var watch in _all)
         {
-            foreach (var watch in sameRange)
+            if (watch.CursorInChannel is { } cursor)
             {
-                if (watch.SharedCursor is { } cursor)
-                {
-                    min = min is null || cursor.IsBefore(min.Value) ? cursor : min;
-                    seen = Math.Max(seen, watch.Seen);
-                }
+                min = min is null || cursor.IsBefore(min.Value) ? cursor : min;
+                seen = Math.Max(seen, watch.SeenRevision);
             }
         }
 
@@ -32,48 +30,36 @@ internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, b
     /// <summary>
     /// Gives each watch its part. The page is sorted by key once, so a range costs a search and not a pass.
     /// </summary>
-    public void Share(ReadChanges read, ChangesResult page)
+    public void Distribute(ReadChanges read, ChangesResult page)
     {
         var (start, end) = (new WatchCursor(read.FromRevision, read.FromIndex), WatchCursor.After(page));
         var byKey = _ranges.Count == 1 ? [] : SortedByKey(page.Changes);
         for (var at = 0; at < _ranges.Count; at++)
         {
-            var part = _ranges.Count == 1 ? page.Changes : PartOf(_ranges[at], page.Changes, byKey);
-            var bytes = Watch.SizeOf(part);
-            foreach (var watch in _watches[at])
+            var changes = _ranges.Count == 1 ? page.Changes : PartOf(_ranges[at], page.Changes, byKey);
+            var part = new ChannelPage(changes, WatchBuffer.SizeOf(changes), start, end, page.Revision);
+            foreach (var watch in _byRange[at])
             {
-                watch.Offer(part, bytes, start, end, page.Revision);
+                watch.OnPage(part);
             }
         }
     }
 
-    /// <summary>Makes each watch read by itself, so that it learns whether a refusal applies to it.</summary>
-    public void Release()
-    {
-        foreach (var watch in _watches.SelectMany(static sameRange => sameRange))
-        {
-            watch.OnChannelRefused();
-        }
-    }
+    /// <inheritdoc cref="IChannelMember.OnRefused"/>
+    public void OnRefused() => _all.ForEach(static watch => watch.OnRefused());
 
-    /// <inheritdoc cref="Watch.Reset"/>
-    public void Reset(long revision)
-    {
-        foreach (var watch in _watches.SelectMany(static sameRange => sameRange))
-        {
-            watch.Reset(revision);
-        }
-    }
+    /// <inheritdoc cref="IChannelMember.OnStoreReset"/>
+    public void OnStoreReset(long revision) => _all.ForEach(watch => watch.OnStoreReset(revision));
 
-    private static (byte[] Key, int Place)[] SortedByKey(IReadOnlyList<KeyChange> changes)
+    private static (byte[] Key, int Index)[] SortedByKey(IReadOnlyList<KeyChange> changes)
     {
-        var sorted = changes.Select(static (change, place) => (Key: KeyEncoding.GetBytes(change.Key), place))
+        var sorted = changes.Select(static (change, index) => (Key: KeyEncoding.GetBytes(change.Key), index))
             .ToArray();
         Array.Sort(sorted, static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
         return sorted;
     }
 
-    private static KeyChange[] PartOf(KeyRange range, IReadOnlyList<KeyChange> changes, (byte[] Key, int Place)[] byKey)
+    private static KeyChange[] PartOf(KeyRange range, IReadOnlyList<KeyChange> changes, (byte[] Key, int Index)[] byKey)
     {
         var (first, past) = (0, byKey.Length);
         while (first < past)
@@ -91,6 +77,6 @@ internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, b
 
         return past == first
             ? []
-            : [.. byKey[first..past].Select(static found => found.Place).Order().Select(place => changes[place])];
+            : [.. byKey[first..past].Select(static found => found.Index).Order().Select(index => changes[index])];
     }
 }

@@ -1,23 +1,36 @@
 namespace Paxi.Client.WatchesAndLeases;
 
-/// <summary>Lets a listener ask its watch for a batch that reports progress.</summary>
+/// <summary>Lets a listener ask its watch for a batch that reports progress, and see whether it is stuck.</summary>
 internal sealed class WatchProgress
 {
-    private Watch? _watch;
+    private Action? _onAsked;
     private long _wanted;
+    private long _failedAt = long.MaxValue;
 
     /// <summary>The highest revision that was asked for.</summary>
     public long Wanted => Interlocked.Read(ref _wanted);
 
-    /// <inheritdoc cref="Watch.FailedAt"/>
-    public long FailedAt => Volatile.Read(ref _watch)?.FailedAt ?? long.MaxValue;
+    /// <summary>
+    /// Where each key has its own log, when the watch's reads began to fail, in ticks of
+    /// <see cref="StoreClientBase.Now"/>. It is the maximum while they succeed.
+    /// </summary>
+    public long FailedAt => Volatile.Read(ref _failedAt);
 
     /// <summary>A batch follows as soon as the watch has reached that revision. One caller at a time.</summary>
     public void Ask(long revision)
     {
         Interlocked.Exchange(ref _wanted, Math.Max(Wanted, revision));
-        Volatile.Read(ref _watch)?.CatchUp();
+        Volatile.Read(ref _onAsked)?.Invoke();
     }
 
-    public void Attach(Watch watch) => Interlocked.Exchange(ref _watch, watch);
+    /// <summary>Called by each new watch, which replaces the previous one.</summary>
+    public void Attach(Action onAsked)
+    {
+        ClearFailure();
+        Interlocked.Exchange(ref _onAsked, onAsked);
+    }
+
+    public void RecordFailure(long now) => Volatile.Write(ref _failedAt, Math.Min(FailedAt, now));
+
+    public void ClearFailure() => Volatile.Write(ref _failedAt, long.MaxValue);
 }

@@ -22,7 +22,7 @@ internal sealed class EventMemory(ConnectionMemory connection) : IDisposable
     public void Hold(IReadOnlyList<KeyChange> changes)
     {
         ReleaseBatch();
-        var bytes = Watch.SizeOf(changes);
+        var bytes = WatchBuffer.SizeOf(changes);
         if (bytes <= ConnectionMemory.UncountedBytes)
         {
             return;

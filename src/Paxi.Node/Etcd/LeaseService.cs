@@ -33,7 +33,7 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
     public override async Task<LeaseTimeResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
         var seconds = request.Seconds > MaxSeconds ? throw Errors.LeaseTooLong : Math.Max(MinSeconds, request.Seconds);
-        var id = request.Id != 0 ? request.Id : LeaseRenewer.NewId();
+        var id = request.Id != 0 ? request.Id : LeaseManager.NewId();
         var grant = new GrantLease(TimeSpan.FromSeconds(seconds)) { Id = id };
         var lease = await backend.WriteAsync<LeaseResult>(grant, context);
         _recentGrants.Enqueue(lease.Id);

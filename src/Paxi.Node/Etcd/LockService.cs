@@ -52,7 +52,7 @@ internal sealed class LockService(Backend backend) : Messages.Locks.Lock.LockBas
             return await QueueAsync(name, lease, value, call);
         }
 
-        var grant = new GrantLease(OwnLease) { Id = LeaseRenewer.NewLockId() };
+        var grant = new GrantLease(OwnLease) { Id = LeaseManager.NewLockId() };
         var own = (await backend.WriteAsync<LeaseResult>(grant, call)).Id;
         try
         {

@@ -166,7 +166,7 @@ internal sealed class LockRoutes(
         json.WriteString("handle", HandleText.Format(held));
         json.WriteNumber("fence", held.Fence);
         json.WriteNumber("ttl", held.TimeToLive.TotalSeconds);
-        json.WriteNumber("valid_for", TimeSpan.FromTicks(HeldLease.Validity(held.TimeToLive)).TotalSeconds);
+        json.WriteNumber("valid_for", TimeSpan.FromTicks(LeaseState.Validity(held.TimeToLive)).TotalSeconds);
     });
 
     /// <summary>Nobody can continue an acquisition without an ID, so it is undone if its caller has left.</summary>

@@ -23,7 +23,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<K
         request.Authorize(scan);
         await request.ExpectResultAsync(scan);
         var entry = (await store.DoAsync<ScanResult>(scan, request.Aborted)).Entries.SingleOrDefault();
-        if (entry is { ModRevision: 0 } && !isStale && request.May(StoreClient.StartingRevisions(scan)))
+        if (entry is { ModRevision: 0 } && !isStale && request.May(RangeReader.StartingRevisions(scan)))
         {
             // The key was written before revisions were enabled, and this call gives it one.
             entry = await store.GetEntryAsync(key, request.Aborted);

@@ -144,7 +144,7 @@ internal sealed class StreamedWatch(
     private Task ResetAsync() => events.SendAsync("reset", NoPosition);
 
     private IAsyncEnumerator<WatchBatch> Begin(WatchOptions options, CancellationToken cancellation) =>
-        Watch.BatchesAsync(store, range, options with { NameBudget = names, Progress = Progress }, cancellation)
+        store.Watches.BatchesAsync(range, options with { NameBudget = names, Progress = Progress }, cancellation)
             .GetAsyncEnumerator(cancellation);
 
     private string IdOf(long revision) => hasTotalOrder ? _idPrefix + Answers.Number(revision) : NoPosition;

@@ -23,7 +23,7 @@ internal sealed class LockHolder
     public LockHolder(LockProcess process, KeyLockCheck check, int user, LockTenure tenure, long renewedAt)
     {
         (_process, _check, _tenure) = (process, check, tenure);
-        _lostAt = renewedAt + HeldLease.Validity(TimeToLive);
+        _lostAt = renewedAt + LeaseState.Validity(TimeToLive);
         _belief = new LockBelief(tenure.Keys.Name, user, tenure.First.Fence, () => IsValid);
         if (IsValid)
         {
@@ -41,7 +41,7 @@ internal sealed class LockHolder
     /// <param name="ended">Gets whether the store has renewed the lock.</param>
     public void Renew(Action<bool> ended)
     {
-        var lostAt = _process.Clock.Now + HeldLease.Validity(TimeToLive);
+        var lostAt = _process.Clock.Now + LeaseState.Validity(TimeToLive);
         _process.Send(_tenure.Renewal(), reply =>
         {
             var result = reply.Store as ConditionalResult;

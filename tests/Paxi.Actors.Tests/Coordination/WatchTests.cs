@@ -98,7 +98,7 @@ public sealed class WatchTests : IDisposable
         var last = 0L;
         for (var number = 0; number < 20; number++)
         {
-            last = _store.Put("k", new string('x', Watch.BufferBytes / 4));
+            last = _store.Put("k", new string('x', WatchBuffer.MaxBytes / 4));
             Assert.Equal(last, (await NextAsync(quick)).Revision);
         }
 
@@ -313,7 +313,7 @@ public sealed class WatchTests : IDisposable
     public async Task A_channel_ends_with_the_last_watch_and_watches_end_with_the_client()
     {
         await (await BeginAsync(KeyRange.All)).DisposeAsync();
-        await UnsteadyClient.UntilAsync(() => StoreClient.Of(_store).Watches.Count == 0);
+        await UnsteadyClient.UntilAsync(() => StoreClient.Of(_store).Watches.Channels.Count == 0);
 
         await using var watch = await BeginAsync(KeyRange.All);
         var next = NextAsync(watch);

@@ -105,7 +105,7 @@ public sealed class WatchMemoryTests(ApiReplicas replicas) : IClassFixture<ApiRe
         using var watch = new ApiWatch(pipe.Reader.AsStream());
         await watch.ExpectAsync(["reset", .. keys.Select(key => $"put {key} {value}"), "ready"]);
         Assert.True(seen.Sent.Count(IsSmall) > keys.Length);
-        Assert.True(seen.Store.Watches.Bounds.HasRoom(Watch.BufferBytes, 0));
+        Assert.True(seen.Store.Watches.Bounds.HasRoom(WatchBuffer.MaxBytes, 0));
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
 

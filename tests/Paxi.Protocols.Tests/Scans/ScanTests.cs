@@ -44,7 +44,7 @@ public sealed class ScanTests
         foreach (var mode in new[] { ReadMode.Log, ReadMode.Any })
         {
             var scan = new Scan(Jobs) { Mode = mode, Limit = 3 };
-            var entries = await reader.ScanAsync(scan, default).ToListAsync();
+            var entries = await reader.Ranges.ScanAsync(scan, default).ToListAsync();
             Assert.Equal(expected.Select(key => (key, $"of {key}")), entries.Select(entry => (entry.Key, entry.Text)));
 
             var first = await reader.ScanPageAsync(scan with { KeysOnly = true }, default);
@@ -181,7 +181,7 @@ public sealed class ScanTests
 
         var reader = Reader(store);
         Assert.True((await reader.ScanPageAsync(new Scan(Jobs), default)).HasMore);
-        var entries = await reader.ScanAsync(new Scan(Jobs), default).ToListAsync();
+        var entries = await reader.Ranges.ScanAsync(new Scan(Jobs), default).ToListAsync();
         Assert.Equal(Enumerable.Repeat(KeyValueStore.MaxValueBytes, 5), entries.Select(entry => entry.Value.Length));
     }
 

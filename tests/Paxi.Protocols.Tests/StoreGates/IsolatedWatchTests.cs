@@ -128,7 +128,7 @@ public sealed class IsolatedWatchTests : IDisposable
             var heard = new ConcurrentQueue<string>();
             _ = Task.Run(async () =>
             {
-                await foreach (var batch in Watch.BatchesAsync(_watches, KeyRange.Prefix(prefix), new(), default))
+                await foreach (var batch in _watches.Watches.BatchesAsync(KeyRange.Prefix(prefix), new(), default))
                 {
                     heard.Enqueue(batch.HasGap ? "gap" : batch.Changes is [var change, ..] ? change.Key : "ready");
                 }

@@ -46,7 +46,7 @@ public sealed class LockWakeTests
             released.SetResult();
 
             await waiting.WaitAsync(Patience);
-            await new Polling(Patience).UntilAsync(() => store.Watches.Count == 0);
+            await new Polling(Patience).UntilAsync(() => store.Watches.Channels.Count == 0);
 
             // That probe would raise the feature level of an upgraded cluster.
             Assert.DoesNotContain(answered, command => (command as Scan)?.Range == ClientProbes.Revisions.Range);

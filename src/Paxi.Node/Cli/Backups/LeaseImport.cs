@@ -53,7 +53,7 @@ internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? 
         // A restore changes the order of a lock's queue, so neither its holder nor a waiter may keep a place in it.
         if (entry.IsOfLock)
         {
-            id = LeaseRenewer.NewId();
+            id = LeaseManager.NewId();
         }
 
         // This returns the ID of a single key's lease unchanged.

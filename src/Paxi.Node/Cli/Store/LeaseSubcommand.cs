@@ -100,7 +100,7 @@ internal static class LeaseSubcommand
 
     private static async Task<int> GrantAsync(StoreCall call, TimeSpan time)
     {
-        var lease = await call.DoAsync<LeaseResult>(new GrantLease(time) { Id = LeaseRenewer.NewId() });
+        var lease = await call.DoAsync<LeaseResult>(new GrantLease(time) { Id = LeaseManager.NewId() });
         return call.Done(LeaseText.Show(lease.Id), json => WriteLease(json, lease.Id, lease.TimeToLive));
     }
 
