@@ -64,6 +64,7 @@ internal sealed class TotalOrderWatchReader(
         if (changes.Count > 0 && changes[0].Revision < first)
         {
             changes = From(first, changes);
+            bytes = WatchBuffer.SizeOf(changes);
         }
 
         var completesRevision = _hasPartialRevision && end.Revision > Cursor.Revision;

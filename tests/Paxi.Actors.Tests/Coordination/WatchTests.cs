@@ -114,6 +114,21 @@ public sealed class WatchTests : IDisposable
     }
 
     [Fact]
+    public async Task Changes_that_a_late_page_repeats_take_no_room_in_the_buffer()
+    {
+        var reader = new TotalOrderWatchReader(StoreClient.Of(_store), KeyRange.All, new(), new WatchBounds());
+        var start = new WatchCursor(await reader.BeginAsync(_patience.Token) + 1, 0);
+        for (var puts = 0; puts < 2; puts++)
+        {
+            _store.Put("k", new string('x', WatchBuffer.MaxBytes / 5 * 2));
+            var page = _store.Do<ChangesResult>(start.Read([KeyRange.All], wantsPrevious: false));
+            reader.Take(new(page.Changes, WatchBuffer.SizeOf(page.Changes), start, WatchCursor.After(page), 0));
+        }
+
+        Assert.True(reader.Buffer.HasRoom(bytes: 1));
+    }
+
+    [Fact]
     public async Task A_buffered_change_does_not_hold_on_to_the_page_that_it_shared_with_other_watches()
     {
         var options = new WatchOptions { WantsPrevious = true };
