@@ -1,4 +1,3 @@
-using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
@@ -15,13 +14,8 @@ namespace Paxi.Core.Commands;
 /// </summary>
 internal static class StoreRequest
 {
-    private static readonly byte[] s_unknown = Encoding.UTF8.GetBytes($"{First} {StoreRefusals.NotACommand}");
-
     /// <summary>An unused opcode, and arbitrary bytes that no other command starts with by accident.</summary>
     public static ReadOnlySpan<byte> Mark => [First, 0x52, 0xB7, 0x0E, 0x84, 0xF1, 0x3D, 0x6A, 0xD0, 0x29, 0x95, 0x4C];
-
-    /// <summary>The error of the key-value store for a request whose prefix no gateway has removed.</summary>
-    public static ReadOnlySpan<byte> Unknown => s_unknown;
 
     /// <summary>The error of a gateway whose replica runs a custom state machine.</summary>
     public static ReadOnlySpan<byte> NoStore =>

@@ -1,4 +1,3 @@
-using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
@@ -60,7 +59,6 @@ public sealed class WireTextTests
         Assert.True(new ChangeEnded(epoch, "the voters are 1.1, 1.2 already").IsRedundant);
         Assert.Equal(ChangeOutcome.Unknown, new ChangeEnded(epoch, "any; the change may still complete").Outcome);
         Assert.Equal("1.1 is the leader", LeaderTransfer.Success(s_id));
-        Assert.Equal("201 is not a command of the key-value store", Encoding.UTF8.GetString(StoreRequest.Unknown));
         Assert.True(Parse("zone 3 was removed with --accept-loss. Any advice").IsInLostZone);
     }
 

@@ -155,7 +155,7 @@ public sealed class StoreGateTests
         var store = new KeyValueStore();
         Assert.False(store.IsReadOnly(scan));
         var fault = Assert.Throws<InvalidCommandException>(() => store.Execute(scan, new ArrayBufferWriter<byte>()));
-        Assert.Equal(System.Text.Encoding.UTF8.GetString(StoreRequest.Unknown), fault.Message);
+        Assert.Equal("201 is not a command of the key-value store", fault.Message);
     }
 
     [Fact]
