@@ -61,15 +61,18 @@ public sealed class LockRunTests(ITestOutputHelper output)
     [InlineData("epaxos")]
     public void Locks_keep_their_guarantees(string algorithm)
     {
-        // In paxos_groups a write can be guarded only in runs that put both keys into one group. In epaxos, no
-        // lock of the first two runs is taken from a dead holder.
-        var reports = Enumerable.Range(1, algorithm is "paxos_groups" or "epaxos" ? 5 : 2)
-            .Select(seed => Run(algorithm, Small with { Seed = (ulong)seed }))
-            .ToList();
-        Assert.All(reports, report => Assert.Null(report.Violation));
-        string[] exercised =
+        // Some runs take no lock from a dead holder, because the replicas expire it first. In paxos_groups a write can
+        // be guarded only in runs that put both keys into one group. So it runs until all of these have happened.
+        List<string> missing =
             ["locks taken", "locks taken from dead holders", "lock expiries", "guarded writes", "leaders read"];
-        Assert.All(exercised, what => Assert.True(reports.Sum(report => report.Coverage[what]) > 0, what));
+        for (var seed = 1UL; seed <= 2 || (missing.Count > 0 && seed <= 20); seed++)
+        {
+            var report = Run(algorithm, Small with { Seed = seed });
+            Assert.Null(report.Violation);
+            missing.RemoveAll(what => report.Coverage[what] > 0);
+        }
+
+        Assert.Empty(missing);
     }
 
     [Theory]
