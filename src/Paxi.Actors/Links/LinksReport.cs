@@ -55,6 +55,9 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
         }
 
         yield return (StatusKeys.Mismatched, MismatchedVoters(now));
+
+        // The command of da70e9b6 reads this list from a replica without a vote.
+        yield return (StatusKeys.Active, local.Guard?.Active(now) ?? []);
         yield return (StatusKeys.Unavailable, unavailable);
     }
 }
