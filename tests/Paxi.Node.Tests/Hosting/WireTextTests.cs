@@ -39,7 +39,7 @@ public sealed class WireTextTests
     public void The_status_keeps_its_released_keys()
     {
         const string released =
-            "hears unavailable awaited behind mismatched difference duplicates diverged epoch deployment "
+            "hears active unavailable awaited behind mismatched difference duplicates diverged epoch deployment "
             + "joint voters take_part level synced heard leader ballot taken refused keys store_bytes revision "
             + "watch_reads watch_revision quota quota_used quota_default quota_configured quota_set quota_version "
             + "quota_full writes_refused_by sync_age_ms differs astray executed catch_up wanted objects "
