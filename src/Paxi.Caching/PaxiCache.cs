@@ -1,10 +1,6 @@
 using Microsoft.Extensions.Caching.Distributed;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.Api;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Shared;
 
 namespace Paxi.Caching;
 

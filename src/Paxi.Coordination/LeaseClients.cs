@@ -11,12 +11,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
-using Paxi.Client.Api;
-using Paxi.Client.Hosting;
-using Paxi.Client.KeyLocks;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
-using Paxi.Shared;
 
 namespace Paxi.Coordination;
 

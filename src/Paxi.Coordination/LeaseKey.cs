@@ -3,7 +3,6 @@ using Akka.Coordination;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Coordination;
 

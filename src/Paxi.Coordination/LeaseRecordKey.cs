@@ -1,8 +1,6 @@
 using System.Text;
 using Akka.Coordination;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Coordination;
 

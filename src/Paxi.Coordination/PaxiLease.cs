@@ -3,10 +3,8 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Event;
 using Paxi.Actors.Clients;
-using Paxi.Client.Api;
-using Paxi.Client.KeyLocks;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Shared;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Store;
 
 namespace Paxi.Coordination;
 

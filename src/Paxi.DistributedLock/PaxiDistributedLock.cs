@@ -1,7 +1,6 @@
 using Medallion.Threading;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
 
 namespace Paxi.DistributedLock;
 

@@ -4,12 +4,6 @@ using System.CommandLine.Invocation;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Backups;
-using Paxi.Node.Cli.Checks;
-using Paxi.Node.Cli.Cluster;
-using Paxi.Node.Cli.Placements;
-using Paxi.Node.Cli.Shell;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 

@@ -2,8 +2,6 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Scheduling;
 using Paxi.Node;
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Processes;
-using Paxi.Node.Cli.Store;
 
 InheritedState.Capture();
 if (RawArguments.WereReplaced(args))

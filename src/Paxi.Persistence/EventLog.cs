@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Shared;
 using static Paxi.Persistence.StoredFormat;
 
 namespace Paxi.Persistence;

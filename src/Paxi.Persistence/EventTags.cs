@@ -1,5 +1,5 @@
+using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 
 namespace Paxi.Persistence;
 

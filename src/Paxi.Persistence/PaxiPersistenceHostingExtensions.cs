@@ -1,8 +1,8 @@
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence.Hosting;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
-using Paxi.Shared;
 
 namespace Paxi.Persistence;
 

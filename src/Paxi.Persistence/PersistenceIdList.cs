@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Shared;
 using static Paxi.Persistence.StoredFormat;
 
 namespace Paxi.Persistence;

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Paxi.Shared;
+using Paxi.Actors.Hosting;
 
 namespace Paxi.Persistence;
 

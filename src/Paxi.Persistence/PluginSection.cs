@@ -1,8 +1,8 @@
 using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
-using Paxi.Shared;
 
 namespace Paxi.Persistence;
 

@@ -10,7 +10,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
-using Paxi.Shared;
 
 namespace Paxi.Persistence;
 

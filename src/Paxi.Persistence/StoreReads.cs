@@ -1,6 +1,5 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Shared;
 
 namespace Paxi.Persistence;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 
 namespace Paxi.Persistence;
 

@@ -3,7 +3,6 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 using static Paxi.Persistence.StoredFormat;
 
 namespace Paxi.Persistence;

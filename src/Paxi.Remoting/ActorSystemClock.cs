@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors.Scheduling;
-using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors;
 

@@ -1,7 +1,6 @@
 using Akka.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols;
-using Paxi.Simulation.Runs;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.VirtualTime;
 using Paxi.TestKit.World;

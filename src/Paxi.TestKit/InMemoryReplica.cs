@@ -6,6 +6,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.TestKit;
 

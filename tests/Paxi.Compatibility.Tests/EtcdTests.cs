@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using Google.Protobuf.Reflection;
 using Paxi.Node.Hosting;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Compatibility.Tests;

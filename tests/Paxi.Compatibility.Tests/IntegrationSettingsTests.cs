@@ -11,7 +11,6 @@ using Paxi.Configuration;
 using Paxi.Coordination;
 using Paxi.DistributedLock;
 using Paxi.Persistence;
-using Paxi.Shared;
 using Xunit;
 
 namespace Paxi.Compatibility.Tests;

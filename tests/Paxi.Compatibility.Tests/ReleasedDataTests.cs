@@ -5,7 +5,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Node.Hosting;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Compatibility.Tests;

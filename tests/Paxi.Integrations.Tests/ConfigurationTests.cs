@@ -255,7 +255,7 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
         var log = new RecordingLoggers();
         using var configuration = Build(source =>
         {
-            source.Connection = new() { Replicas = { ["1.1"] = $"127.0.0.1:{TestKit.FreePorts.Take(1).Single()}" } };
+            source.Connection = new() { Replicas = { ["1.1"] = $"127.0.0.1:{Paxi.TestKit.Ports.FreePorts.Take(1).Single()}" } };
             (source.Client, source.Optional, source.LoadTimeout) = (null, true, TimeSpan.FromMilliseconds(50));
             source.LoggerFactory = log;
         });

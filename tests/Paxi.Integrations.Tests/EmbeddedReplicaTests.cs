@@ -14,7 +14,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Coordination;
 using Paxi.Protocols;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;

@@ -3,7 +3,7 @@ using Akka.Coordination;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Processes.Tests;

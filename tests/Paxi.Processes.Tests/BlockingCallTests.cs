@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging.Abstractions;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
 using Paxi.Caching;
-using Paxi.Client.Sessions;
 using Paxi.DistributedLock;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using Paxi.Actors.Configuration;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Processes.Tests;

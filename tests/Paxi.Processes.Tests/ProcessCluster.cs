@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.Tests.Planted;
-using Paxi.Simulation.FaultPlans;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
 using Xunit;

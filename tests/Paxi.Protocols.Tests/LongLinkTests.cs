@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.WPaxos;
-using Paxi.Simulation.Locks;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

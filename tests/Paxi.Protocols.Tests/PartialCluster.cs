@@ -2,8 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 

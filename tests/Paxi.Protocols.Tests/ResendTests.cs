@@ -2,7 +2,6 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Core.Requests;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Paxi.Tests;

@@ -2,7 +2,6 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
-using Paxi.Protocols.WPaxos.Shared;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

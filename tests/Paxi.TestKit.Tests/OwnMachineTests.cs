@@ -4,7 +4,6 @@ using Banking;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
-using Paxi.Simulation.Checks;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 using Xunit;

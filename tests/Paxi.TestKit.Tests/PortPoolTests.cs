@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Paxi.Simulation.Ports;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.TestKit.Tests;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.Tests.Simulation;
 

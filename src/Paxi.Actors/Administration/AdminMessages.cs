@@ -1,5 +1,4 @@
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 

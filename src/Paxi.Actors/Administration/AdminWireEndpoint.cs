@@ -2,17 +2,12 @@ using System.Text.Json;
 using Akka.Actor;
 using Paxi.Actors.Backups;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Levels;
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Administration;
 

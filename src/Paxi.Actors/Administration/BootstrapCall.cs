@@ -1,4 +1,4 @@
-using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Epochs;
 
 namespace Paxi.Actors.Administration;
 

@@ -1,6 +1,5 @@
 using System.Text.Unicode;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Administration;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Actors.Administration;
 

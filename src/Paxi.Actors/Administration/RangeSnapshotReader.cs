@@ -3,10 +3,9 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Actors.Administration;
 

@@ -1,10 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
-using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 

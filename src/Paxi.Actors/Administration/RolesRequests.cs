@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Administration;
 

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>The latest hashes of a custom state machine, and the mismatches with peers. Thread-safe.</summary>
 internal sealed class HashHistory

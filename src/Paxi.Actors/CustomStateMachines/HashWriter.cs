@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>Computes the first 64 bits of the SHA-256 of the written bytes, without keeping them.</summary>
 /// <param name="maxBytes">Writing more than this throws <see cref="InvalidOperationException"/>.</param>

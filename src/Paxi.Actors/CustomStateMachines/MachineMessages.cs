@@ -1,7 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.CustomStateMachines;
 
 // Messages between replicas that run a custom state machine; none are sent with the key-value store. At startup and
 // then at least once a second, each replica sends every voter its version, the version in use, and its latest hashes.

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
 /// Tracks the versions, hashes and repairs of the custom state machine (see MachineMessages.cs). The gateway, the

@@ -3,7 +3,7 @@ using System.Numerics;
 using System.Text;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
 /// Hashes separately ordered objects immediately after a write. A write is executed once, so it identifies a position

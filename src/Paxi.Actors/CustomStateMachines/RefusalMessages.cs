@@ -1,9 +1,8 @@
 using Akka.Actor;
-using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.CustomStateMachines;
 
 // Messages between the learners of a log that has an unversioned custom state machine. Such a state machine may refuse
 // a command on one replica and execute it on another. A replica that refuses a logged command holds back its results

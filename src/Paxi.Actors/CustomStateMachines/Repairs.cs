@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
 /// Counts and rate-limits the repairs of one log, which replace a diverged state with a peer's (RefusalMessages.cs). It

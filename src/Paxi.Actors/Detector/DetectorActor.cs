@@ -1,7 +1,6 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using static Paxi.Actors.Detector.DetectorState;
 
 namespace Paxi.Actors.Detector;

@@ -1,6 +1,5 @@
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Detector;
 

@@ -1,9 +1,4 @@
 using Akka.Event;
-using Paxi.Actors.Epochs.Bootstrap;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
 
 namespace Paxi.Actors.Epochs;
 

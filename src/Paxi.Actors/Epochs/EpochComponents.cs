@@ -1,12 +1,4 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Epochs.Bootstrap;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.InSync;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Levels;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Epochs.Synod;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;

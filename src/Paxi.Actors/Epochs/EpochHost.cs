@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Wire;

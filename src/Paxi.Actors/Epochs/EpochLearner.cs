@@ -1,11 +1,5 @@
-using Paxi.Actors.Epochs.Bootstrap;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Epochs.Synod;
 using Paxi.Actors.Journal;
-using Paxi.Core.Status;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Epochs;
 

@@ -1,8 +1,3 @@
-using Paxi.Actors.Epochs.InSync;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Epochs.Synod;
-
 namespace Paxi.Actors.Epochs;
 
 /// <summary>

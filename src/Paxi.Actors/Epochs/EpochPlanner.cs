@@ -1,10 +1,3 @@
-using Paxi.Actors.Epochs.Bootstrap;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Levels;
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Epochs.Synod;
-
 namespace Paxi.Actors.Epochs;
 
 /// <summary>Decides which epoch this replica proposes next, and when. EpochMessages.cs describes epochs.</summary>

@@ -1,19 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.InSync;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Levels;
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.Synod;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Epochs;
 

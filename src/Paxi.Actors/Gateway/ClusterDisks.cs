@@ -1,9 +1,7 @@
 using System.Globalization;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Gateway;
 

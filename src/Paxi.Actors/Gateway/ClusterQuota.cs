@@ -1,11 +1,8 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Gateway;
 

@@ -2,13 +2,11 @@ using System.Collections.Immutable;
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Gateway;
 

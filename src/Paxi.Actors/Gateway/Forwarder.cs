@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
 

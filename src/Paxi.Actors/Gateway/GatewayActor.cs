@@ -3,16 +3,13 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Gateway;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
-using Paxi.Actors.Quotas;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Telemetry;
-using Paxi.Core.Requests;
-using Paxi.Remoting.Messages;
-using Paxi.Shared;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// The replica's entry point for clients. It passes requests to the protocol and returns the replies. Each request is a
@@ -195,10 +192,10 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
             case ChangeQuota change:
                 Sender.Tell(_quota?.Cluster.Change(change) ?? new QuotaChanged("this replica has no quota"));
                 break;
-            case Journal.Persisted { Token: ChangeQuota change }:
+            case Persisted { Token: ChangeQuota change }:
                 _quota?.Cluster.OnPersisted(change);
                 break;
-            case Journal.Persisted:
+            case Persisted:
                 break;
             case RangeQuestion question:
                 Scans.OnQuestion(question);

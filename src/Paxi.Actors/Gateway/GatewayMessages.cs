@@ -1,9 +1,9 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Core.Requests;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Gateway;
 
 // Messages between gateways. A client may contact any replica, which forwards the block to the leader and returns the
 // reply.

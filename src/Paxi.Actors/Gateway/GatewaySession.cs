@@ -1,10 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Roles;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Client.Sessions;
 
 namespace Paxi.Actors.Gateway;
 

@@ -1,6 +1,5 @@
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Gateway;
 

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.StateMachines;
 
 namespace Paxi.Actors.Gateway;
 

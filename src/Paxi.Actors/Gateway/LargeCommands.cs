@@ -3,10 +3,8 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Client.Sessions;
-using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Gateway;
 

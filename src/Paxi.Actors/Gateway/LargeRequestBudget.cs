@@ -2,8 +2,6 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
-using Paxi.Client.Sessions;
-using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Gateway;
 

@@ -1,8 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Gateway;
 

@@ -1,5 +1,4 @@
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Gateway;

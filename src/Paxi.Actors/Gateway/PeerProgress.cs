@@ -1,11 +1,8 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Gateway;
 

@@ -4,12 +4,8 @@ using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Gateway;
 

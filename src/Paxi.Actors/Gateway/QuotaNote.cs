@@ -1,7 +1,5 @@
 using Akka.Actor;
-using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 

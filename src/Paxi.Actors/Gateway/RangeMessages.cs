@@ -1,8 +1,7 @@
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Gateway;
 

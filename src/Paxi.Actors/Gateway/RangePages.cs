@@ -1,5 +1,4 @@
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 

@@ -1,5 +1,5 @@
-using Paxi.Actors.Roles;
-using Paxi.Core.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Gateway;
 

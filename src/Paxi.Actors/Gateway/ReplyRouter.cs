@@ -3,10 +3,8 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Telemetry;
-using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Gateway;
 

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Gateway;

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Gateway;
 

@@ -2,9 +2,8 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Gateway;
 

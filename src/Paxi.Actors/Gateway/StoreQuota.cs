@@ -2,10 +2,9 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Core.Commands;
-using Paxi.Remoting.Configuration;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Quotas;
+namespace Paxi.Actors.Gateway;
 
 // The overhead of a key in the protocols for study: vpaxos and wankeeper count 96 bytes, the key's sessions, and 256
 // bytes in each log that knows the key, and all but the 96 bytes remain after a delete. abd counts about 220 bytes, and

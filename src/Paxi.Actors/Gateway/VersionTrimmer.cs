@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Gateway;
 

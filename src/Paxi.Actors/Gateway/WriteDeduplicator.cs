@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Gateway;
 

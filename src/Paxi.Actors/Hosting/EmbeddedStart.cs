@@ -7,9 +7,7 @@ using Microsoft.Extensions.Hosting;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Text;
-using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Hosting;
 

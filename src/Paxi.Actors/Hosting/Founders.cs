@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Hosting;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Discovery;
+using Paxi.Actors.Discovery;
 
 namespace Paxi.Actors.Hosting;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Hosting;
 

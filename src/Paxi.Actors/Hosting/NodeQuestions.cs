@@ -1,9 +1,8 @@
 using System.Net.Sockets;
 using Akka.Actor;
-using Paxi.Actors.Links;
-using Paxi.Client.Members;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Hosting;
 

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Hosting;
 

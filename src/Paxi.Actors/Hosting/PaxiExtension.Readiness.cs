@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Replicas;
-using Paxi.Client.Hosting;
 
 namespace Paxi.Actors.Hosting;
 

@@ -4,20 +4,11 @@ using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Client.Hosting;
-using Paxi.Client.Members;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Serialization;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Hosting;
 

@@ -3,8 +3,6 @@ using Akka.Hosting;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Wire;
-using Paxi.Client.Hosting;
-using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Hosting;
 

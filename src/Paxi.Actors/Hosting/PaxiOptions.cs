@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Hosting;
 

@@ -5,18 +5,16 @@ using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Client.Members;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Admission;
 
 namespace Paxi.Actors.Hosting;
 

@@ -1,4 +1,4 @@
-using Paxi.Remoting.Discovery;
+using Paxi.Actors.Discovery;
 
 namespace Paxi.Actors.Hosting;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Hosting;
 

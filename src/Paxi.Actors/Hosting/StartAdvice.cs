@@ -3,10 +3,8 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Security;
-using Paxi.Core.Commands;
-using Paxi.Remoting.Configuration;
-using Paxi.Shared;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Hosting;
 

@@ -1,7 +1,7 @@
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Actors.Hosting;
 

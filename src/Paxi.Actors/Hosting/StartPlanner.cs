@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Bootstrap;
 using Paxi.Actors.Membership;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Actors.Hosting;
 

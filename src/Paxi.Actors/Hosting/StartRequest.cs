@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Actors.Hosting;
 

@@ -1,4 +1,4 @@
-using Paxi.Remoting.Configuration;
+using Paxi.Actors.Configuration;
 
 namespace Paxi.Actors.Hosting;
 

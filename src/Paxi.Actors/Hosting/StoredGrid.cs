@@ -1,7 +1,6 @@
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Hosting;
 

@@ -2,8 +2,8 @@ using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
-using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Actors.Hosting;
 

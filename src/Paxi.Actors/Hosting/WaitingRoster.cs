@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Paxi.Remoting.Discovery;
+using Paxi.Actors.Discovery;
 
 namespace Paxi.Actors.Hosting;
 

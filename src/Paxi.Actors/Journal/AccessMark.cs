@@ -1,5 +1,5 @@
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Security;
+using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Journal;
 

@@ -1,5 +1,5 @@
 using Akka.Event;
-using Paxi.Core.Status;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Journal;
 

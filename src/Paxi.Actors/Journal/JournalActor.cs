@@ -2,7 +2,6 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Replicas;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Journal;
 

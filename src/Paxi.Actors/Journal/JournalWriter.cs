@@ -1,5 +1,5 @@
 using Akka.Dispatch;
-using Paxi.Remoting.Scheduling;
+using Paxi.Actors.Scheduling;
 
 namespace Paxi.Actors.Journal;
 

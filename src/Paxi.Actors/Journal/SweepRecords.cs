@@ -1,8 +1,7 @@
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Journal;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Shared;
+namespace Paxi.Actors.Journal;
 
 /// <summary>The keys that a sweep has erased, as a part of table 5.</summary>
 /// <param name="Previous">The epoch of the sweep before it; 0 if there was none.</param>

@@ -1,12 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Links;
 

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Paxi.Actors.Replicas;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Links;
 

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;

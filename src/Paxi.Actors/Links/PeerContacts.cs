@@ -1,4 +1,4 @@
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Links;

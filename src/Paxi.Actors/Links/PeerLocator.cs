@@ -3,12 +3,10 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Actors.Links;
 

@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Stamps;
-using Paxi.Client.Members;
 
 namespace Paxi.Actors.Links;
 

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;

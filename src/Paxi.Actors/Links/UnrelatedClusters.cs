@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Actors.Links;
 

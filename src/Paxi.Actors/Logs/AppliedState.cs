@@ -1,11 +1,9 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Journal;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 

@@ -1,5 +1,4 @@
 using Paxi.Actors.Replicas;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 

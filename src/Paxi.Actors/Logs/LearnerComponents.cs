@@ -1,6 +1,5 @@
-using Paxi.Actors.OwnMachines.Refusals;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Logs;
 

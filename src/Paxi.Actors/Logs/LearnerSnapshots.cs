@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Journal;
-using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Logs;
 

@@ -1,7 +1,6 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines.Refusals;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Logs;
 

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Logs;
 

@@ -1,5 +1,6 @@
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Logs;
 

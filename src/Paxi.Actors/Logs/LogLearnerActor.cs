@@ -1,10 +1,9 @@
 using System.Globalization;
 using Akka.Actor;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Journal;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
-using Paxi.Shared;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Logs;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Logs;
 

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Logs;
 

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Logs;
 

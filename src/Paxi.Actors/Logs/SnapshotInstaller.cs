@@ -1,11 +1,9 @@
 using Akka.Event;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Journal;
-using Paxi.Actors.OwnMachines.Refusals;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 

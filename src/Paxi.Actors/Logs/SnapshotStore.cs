@@ -5,7 +5,6 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 

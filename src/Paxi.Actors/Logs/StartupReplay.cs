@@ -1,6 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Sessions;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Logs;
 

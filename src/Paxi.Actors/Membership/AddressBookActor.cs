@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Membership;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Journal;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Actors.Membership;
 

@@ -4,7 +4,7 @@ using Akka.Cluster;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Membership;
 

@@ -3,7 +3,7 @@ using Akka.Cluster;
 using Akka.Event;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Membership;
 

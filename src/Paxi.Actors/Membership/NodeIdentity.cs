@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Membership;
 

@@ -1,6 +1,5 @@
 using Akka.Actor;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Membership;
 

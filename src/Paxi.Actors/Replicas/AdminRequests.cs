@@ -1,15 +1,10 @@
 using Akka.Actor;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Levels;
-using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
-using Paxi.Actors.Quotas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Security;
+using Paxi.Actors.StateMachines;
 using static Paxi.Actors.Replicas.ReplicaPhase;
 
 namespace Paxi.Actors.Replicas;

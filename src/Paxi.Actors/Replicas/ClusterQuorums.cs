@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
-using Paxi.Core.Status;
 
 namespace Paxi.Actors.Replicas;
 

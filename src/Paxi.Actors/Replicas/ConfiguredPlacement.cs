@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Remoting.Configuration;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;
 

@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Quotas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 

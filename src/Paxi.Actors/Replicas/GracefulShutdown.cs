@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.Gateway;
 
 namespace Paxi.Actors.Replicas;
 

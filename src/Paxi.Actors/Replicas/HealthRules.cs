@@ -1,5 +1,4 @@
 using Paxi.Actors.Journal;
-using Paxi.Core.Status;
 
 namespace Paxi.Actors.Replicas;
 

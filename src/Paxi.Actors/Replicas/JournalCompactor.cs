@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Roles;
 
 namespace Paxi.Actors.Replicas;
 

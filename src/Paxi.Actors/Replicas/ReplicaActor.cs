@@ -3,16 +3,12 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Bootstrap;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Status;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Network;
 using static Paxi.Actors.Replicas.ReplicaPhase;
 
 namespace Paxi.Actors.Replicas;

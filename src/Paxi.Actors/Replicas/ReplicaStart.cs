@@ -1,19 +1,17 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Replicas;
 

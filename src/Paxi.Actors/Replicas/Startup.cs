@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Peers;
 using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.Replicas;

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Replicas;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.Stamps;
 using static Paxi.Actors.Replicas.ReplicaPhase;
 

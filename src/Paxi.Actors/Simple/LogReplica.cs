@@ -4,6 +4,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Simple;
 

@@ -1,6 +1,6 @@
 using Akka.Configuration;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
 using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Actors.Simple;

@@ -1,8 +1,7 @@
 using System.Buffers;
-using Paxi.Actors.StateMachines;
-using Paxi.Core.Wire;
+using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// A point-in-time view of the session table that can be read while commands execute. It holds the table's order in an

@@ -4,10 +4,9 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Versioning;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Executes single commands, for the sessions of both <see cref="ReplicatedState"/> and <see cref="ObjectStates"/>.

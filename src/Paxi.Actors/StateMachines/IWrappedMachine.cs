@@ -1,6 +1,4 @@
-using Paxi.Actors.StateMachines;
-
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>A state machine that wraps another one and passes every command to it.</summary>
 internal interface IWrappedMachine

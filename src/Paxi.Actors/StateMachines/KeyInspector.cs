@@ -1,11 +1,8 @@
 using Akka.Actor;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
-using Paxi.Shared;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Reads the revision and the lock record of an object that is a key of the key-value store, and decides from them

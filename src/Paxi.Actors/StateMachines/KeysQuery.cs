@@ -3,12 +3,10 @@ using Paxi.Actors.Backups;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Sessions;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Asks a replica for the names of all keys that it holds or has voted to write, so that a backup can read each one.

@@ -1,7 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>How a write has ended, as the sessions of its first object record it.</summary>
 /// <param name="Lowest">The session's lowest outstanding sequence number.</param>

@@ -1,8 +1,7 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Measures and expires the results that encoded <see cref="ObjectSessions"/> cache for retries.</summary>
 internal static class ObjectResults

@@ -1,11 +1,10 @@
 using System.Buffers;
 using System.Globalization;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Core.Wire;
-using Paxi.Shared;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The sessions of one object in ascending order of ID, when they are too many or too large for
@@ -37,7 +36,7 @@ internal sealed class ObjectSessions(int maxSessions)
     /// <summary>Unknown sessions below this ID may have been evicted.</summary>
     public ulong Floor { get; private set; }
 
-    /// <inheritdoc cref="StateMachines.ObjectStates.TrimmedIn"/>
+    /// <inheritdoc cref="ObjectStates.TrimmedIn"/>
     public long TrimmedIn { get; private set; }
 
     public int Count => _sessions.Count;
@@ -53,7 +52,7 @@ internal sealed class ObjectSessions(int maxSessions)
     public List<KeyValuePair<ulong, long>> HighestNumbers() =>
         _sessions.ConvertAll(static session => KeyValuePair.Create(session.Id, HighestOf(session)));
 
-    /// <inheritdoc cref="StateMachines.ObjectStates.TrimSessions"/>
+    /// <inheritdoc cref="ObjectStates.TrimSessions"/>
     public void Trim(IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
     {
         TrimmedIn = Math.Max(TrimmedIn, epoch);

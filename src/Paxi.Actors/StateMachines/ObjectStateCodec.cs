@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The encoded state of one object, as it is stored and sent to other replicas.

@@ -3,8 +3,7 @@ using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,6 +1,6 @@
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The sessions of one object in a single array, in the format of <see cref="ObjectSessions"/>. Almost every object

@@ -1,12 +1,10 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text.Unicode;
-using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>One replica's report of one key in one of its logs, for a scan (see RangeMessages.cs).</summary>
 /// <param name="Log">The number of the log among those that a <see cref="KeysQuery"/> passes.</param>

@@ -1,15 +1,12 @@
 using System.Buffers;
 using Akka.Actor;
 using Paxi.Actors.Commands;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Sessions;
+using Paxi.Actors.Store;
 using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
-using Paxi.Shared;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,11 +1,9 @@
 using System.Buffers;
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
-using Paxi.Core.StateMachines;
 
 namespace Paxi.Actors.StateMachines;
 

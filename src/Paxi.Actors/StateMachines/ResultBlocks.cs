@@ -1,8 +1,6 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Core.Requests;
-using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Actors.StateMachines;
 

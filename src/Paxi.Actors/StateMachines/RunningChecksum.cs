@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Paxi.Actors.Journal;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Computes the CRC-32C of a snapshot incrementally.</summary>
 internal sealed class RunningChecksum

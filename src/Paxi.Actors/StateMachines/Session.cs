@@ -1,7 +1,7 @@
 using Paxi.Actors.Commands;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// One client's session: the executed commands and their outcomes, from its lowest outstanding sequence number on. The

@@ -2,9 +2,8 @@ using System.Buffers;
 using System.Globalization;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
-using Paxi.Core.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The binary form of a session, in snapshots and in the states of objects.

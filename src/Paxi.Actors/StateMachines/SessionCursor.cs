@@ -1,9 +1,8 @@
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Commands;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Edits one session of one object at a time: call <see cref="Open"/>, then <see cref="Record"/> for each command, and

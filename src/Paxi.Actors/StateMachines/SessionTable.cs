@@ -1,12 +1,10 @@
 using System.Buffers;
 using System.Globalization;
 using Paxi.Actors.Commands;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Core.Wire;
-using Paxi.Shared;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The client sessions, replicated like the state that they guard: each replica, executing the same commands in the

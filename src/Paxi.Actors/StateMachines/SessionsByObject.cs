@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Stores the client sessions of every object, in one of two forms. A few sessions are a byte array in their encoded

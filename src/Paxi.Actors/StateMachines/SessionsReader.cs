@@ -1,8 +1,7 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.StateMachines;
-using Paxi.Core.StateMachines;
+using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Reads the session table incrementally. A table that exceeds the limits is trimmed as it would be during execution.
@@ -22,7 +21,7 @@ internal sealed class SessionsReader(SessionLimits limits)
     /// <summary>
     /// Reads the available bytes, and returns true when the table is complete. Any following bytes stay in the reader.
     /// </summary>
-    /// <exception cref="Wire.WireFormatException">The table is malformed.</exception>
+    /// <exception cref="WireFormatException">The table is malformed.</exception>
     public bool TryRead(PartReader reader)
     {
         while (_sessionsLeft != 0 || _entriesLeft > 0)

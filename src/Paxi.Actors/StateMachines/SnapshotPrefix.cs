@@ -1,8 +1,7 @@
 using System.Buffers.Binary;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The header of a snapshot of <see cref="ReplicatedState"/>: its format, and the version of the state machine that it

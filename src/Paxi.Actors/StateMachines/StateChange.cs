@@ -1,6 +1,6 @@
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The new state of an object, without the old versions of a key, which every replica has already.

@@ -1,7 +1,6 @@
 using System.Buffers;
-using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The snapshot of <see cref="ReplicatedState"/> in parts: sessions, then state machine, between the magic and the

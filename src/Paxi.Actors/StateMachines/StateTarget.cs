@@ -1,8 +1,6 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Core.StateMachines;
 
-namespace Paxi.Actors.Sessions;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Reads the snapshot of <see cref="ReplicatedState"/> in parts.</summary>
 /// <param name="limits">The limits of the sessions.</param>

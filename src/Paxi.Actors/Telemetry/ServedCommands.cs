@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Client.Sessions;
-using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Telemetry;
 

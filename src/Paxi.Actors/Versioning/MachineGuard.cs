@@ -1,8 +1,8 @@
 using System.Globalization;
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Commands;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
-using Paxi.Core.Requests;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Versioning;
 

@@ -1,7 +1,7 @@
 using System.Buffers;
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Commands;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Versioning;
 

@@ -6,7 +6,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
-using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

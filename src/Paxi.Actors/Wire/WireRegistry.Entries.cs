@@ -1,5 +1,4 @@
 using Paxi.Actors.Links;
-using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

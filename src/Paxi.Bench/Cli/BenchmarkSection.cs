@@ -3,7 +3,6 @@ using System.Globalization;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Common;
-using Paxi.Remoting.Text;
 
 namespace Paxi.Bench.Cli;
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Bench.Results;
 using Paxi.Bench.Runs;
 using Paxi.Node.Common;
 

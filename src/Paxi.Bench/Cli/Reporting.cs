@@ -1,6 +1,7 @@
 using Paxi.Bench.Loads;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
+using Paxi.Bench.Results;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Workloads;
 using Paxi.Node.Cli;

@@ -4,11 +4,11 @@ using System.Text.Json;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Comparisons;
 using Paxi.Bench.Drivers;
-using Paxi.Bench.Loads;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Workloads;
 using Paxi.Node.Cli;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.Bench.Cli;
 

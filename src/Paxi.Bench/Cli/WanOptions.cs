@@ -7,8 +7,6 @@ using Paxi.Node.Cli;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Protocols;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Text;
 using Paxi.TestKit.World;
 
 namespace Paxi.Bench.Cli;

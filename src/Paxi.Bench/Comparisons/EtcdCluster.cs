@@ -1,6 +1,6 @@
 using Paxi.Bench.Processes;
 using Paxi.Node.Common;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.Bench.Comparisons;
 

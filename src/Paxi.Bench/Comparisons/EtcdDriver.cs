@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Paxi.Bench.Loads;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Workloads;
 using Paxi.Node.Etcd.Messages;

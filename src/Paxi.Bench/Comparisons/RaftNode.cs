@@ -9,6 +9,7 @@ using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Loads;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Comparisons;

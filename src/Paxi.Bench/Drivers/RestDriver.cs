@@ -7,6 +7,7 @@ using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Loads;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Workloads;
 using Paxi.Node.HttpCommon;
 

@@ -4,9 +4,10 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Bench.Drivers;
 using Paxi.Bench.Loads;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Echo;

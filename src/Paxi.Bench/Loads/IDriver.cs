@@ -1,3 +1,4 @@
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Loads;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Workloads;
 

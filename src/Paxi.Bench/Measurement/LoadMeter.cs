@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using HdrHistogram;
-using Paxi.Bench.Loads;
-using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Measurement;
 

@@ -1,4 +1,4 @@
-namespace Paxi.Bench.Loads;
+namespace Paxi.Bench.Measurement;
 
 /// <summary>How an operation ended, as the client saw it.</summary>
 internal enum LoadOutcome : byte

@@ -1,4 +1,4 @@
-namespace Paxi.Bench.Runs;
+namespace Paxi.Bench.Measurement;
 
 /// <summary>The statistics of the operations that ended in one second.</summary>
 /// <param name="P50">The median latency in milliseconds; 0 if no operation succeeded.</param>

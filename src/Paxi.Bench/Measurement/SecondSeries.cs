@@ -1,5 +1,4 @@
 using HdrHistogram;
-using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Measurement;
 

@@ -4,6 +4,7 @@ using BenchmarkDotNet.Attributes;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Envelope = Paxi.Actors.Links.Envelope;

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Store;
 using Paxi.Bench.Drivers;
 using Paxi.Bench.Measurement;

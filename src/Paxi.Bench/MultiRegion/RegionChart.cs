@@ -1,5 +1,5 @@
 using System.Globalization;
-using Paxi.Bench.Reports.Charts;
+using Paxi.Bench.Reports;
 using Alignment = ScottPlot.Alignment;
 
 namespace Paxi.Bench.MultiRegion;

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Versus;
 using Paxi.Node.Configuration;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.Bench.MultiRegion;
 

@@ -1,6 +1,5 @@
 using MathNet.Numerics.Distributions;
 using Paxi.Bench.Wan;
-using Paxi.Bench.Workloads;
 using Paxi.Protocols;
 using static Paxi.Bench.Papers.PaperExperiments;
 

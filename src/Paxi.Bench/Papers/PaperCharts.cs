@@ -1,4 +1,4 @@
-using Paxi.Bench.Reports.Charts;
+using Paxi.Bench.Reports;
 
 namespace Paxi.Bench.Papers;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
-using Paxi.Bench.Reports.Charts;
+using Paxi.Bench.Reports;
 using ScottPlot;
-using Palette = Paxi.Bench.Reports.Charts.Palette;
+using Palette = Paxi.Bench.Reports.Palette;
 
 namespace Paxi.Bench.Papers;
 

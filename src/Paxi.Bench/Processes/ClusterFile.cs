@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Configuration;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.Bench.Processes;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
-using Paxi.Bench.Reports.Charts;
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 
 namespace Paxi.Bench.Reports;
 

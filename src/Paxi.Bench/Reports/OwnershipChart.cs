@@ -1,5 +1,4 @@
-using Paxi.Bench.Reports.Charts;
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 
 namespace Paxi.Bench.Reports;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Paxi.Actors.Journal;
-using Paxi.Bench.Reports.Charts;
 using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Reports;

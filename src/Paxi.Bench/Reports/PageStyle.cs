@@ -1,5 +1,3 @@
-using Paxi.Bench.Reports.Charts;
-
 namespace Paxi.Bench.Reports;
 
 /// <summary>The report's CSS. It follows the system's light or dark theme, and loads no external resources.</summary>

@@ -1,8 +1,7 @@
 using System.Globalization;
 using HdrHistogram;
 using Paxi.Bench.Measurement;
-using Paxi.Bench.Reports.Charts;
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 using Alignment = ScottPlot.Alignment;
 
 namespace Paxi.Bench.Reports;

@@ -2,7 +2,6 @@ using System.Globalization;
 using MathNet.Numerics.Statistics;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Model;
-using Paxi.Bench.Reports.Charts;
 using Alignment = ScottPlot.Alignment;
 
 namespace Paxi.Bench.Reports;

@@ -1,5 +1,4 @@
-using Paxi.Bench.Reports.Charts;
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 using Alignment = ScottPlot.Alignment;
 
 namespace Paxi.Bench.Reports;

@@ -1,7 +1,7 @@
 using HdrHistogram;
 using Paxi.Bench.Measurement;
 
-namespace Paxi.Bench.Runs;
+namespace Paxi.Bench.Results;
 
 /// <summary>All results of a run, for its folder and report. Times are seconds since the measurement began.</summary>
 internal sealed record RunResult

@@ -5,6 +5,7 @@ using Paxi.Bench.Drivers;
 using Paxi.Bench.Loads;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
+using Paxi.Bench.Results;
 using Paxi.Bench.Workloads;
 
 namespace Paxi.Bench.Runs;

@@ -5,6 +5,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
+using Paxi.Bench.Results;
 
 namespace Paxi.Bench.Runs;
 

@@ -1,4 +1,5 @@
 using Paxi.Bench.Processes;
+using Paxi.Bench.Results;
 
 namespace Paxi.Bench.Runs;
 

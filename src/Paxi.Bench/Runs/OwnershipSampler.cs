@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Measurement;
+using Paxi.Bench.Results;
 using Paxi.Node.Common;
 
 namespace Paxi.Bench.Runs;

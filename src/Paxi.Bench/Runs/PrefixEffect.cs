@@ -4,8 +4,6 @@ using Paxi.Actors.StateMachines;
 using Paxi.Bench.Workloads;
 using Paxi.Node.Common;
 using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Configuration;
-using Paxi.Shared;
 
 namespace Paxi.Bench.Runs;
 

@@ -5,6 +5,7 @@ using HdrHistogram;
 using Paxi.Actors.Journal;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
+using Paxi.Bench.Results;
 using Paxi.Node.Common;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Paxi.Bench.Loads;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.Bench.Versus;
 

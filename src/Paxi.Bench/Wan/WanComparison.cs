@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Paxi.Bench.Reports;
-using Paxi.Bench.Reports.Charts;
 using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Wan;

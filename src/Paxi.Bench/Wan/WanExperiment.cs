@@ -3,7 +3,6 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Results;
-using Paxi.Bench.Runs;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 

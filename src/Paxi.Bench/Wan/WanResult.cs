@@ -1,4 +1,4 @@
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 using Paxi.TestKit.Histories;
 
 namespace Paxi.Bench.Wan;

@@ -1,6 +1,5 @@
 using HdrHistogram;
 using Paxi.Bench.Measurement;
-using Paxi.Bench.Runs;
 
 namespace Paxi.Bench.Wan;
 

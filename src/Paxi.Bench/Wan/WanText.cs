@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Paxi.Bench.Measurement;
+using Paxi.Bench.Results;
 
 namespace Paxi.Bench.Wan;
 
@@ -56,7 +57,7 @@ internal static class WanText
         return json;
     }
 
-    private static WanLatencies All(Runs.ZoneLatency zone) =>
+    private static WanLatencies All(ZoneLatency zone) =>
         new(zone.Latencies.TotalCount, LatencySummary.Of(zone.Latencies));
 
     private static string Line(string name, WanLatencies latencies)
@@ -67,7 +68,7 @@ internal static class WanText
             + $"p99 {times.P99:0.000}  ({count:N0} operations)");
     }
 
-    private static JsonObject Region(Runs.ZoneLatency zone, WanSamples samples)
+    private static JsonObject Region(ZoneLatency zone, WanSamples samples)
     {
         var json = Json(All(zone));
         json.Insert(0, "name", zone.Name);

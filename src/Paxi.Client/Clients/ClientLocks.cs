@@ -1,10 +1,7 @@
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Client.Locks;
-using Paxi.Client.WatchesAndLeases;
 
-namespace Paxi.Client.Api;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Chooses between the two implementations of locks. A client uses a queue of leased keys (<see cref="HeldLock"/>),

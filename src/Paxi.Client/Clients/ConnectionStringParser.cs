@@ -2,12 +2,11 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Quorums;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 
-namespace Paxi.Client.Api;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Reads <c>HOST:PORT,HOST:PORT,OPTION=VALUE</c>. An error gives the position of the item and never its text, which may

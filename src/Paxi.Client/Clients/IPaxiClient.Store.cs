@@ -1,6 +1,4 @@
 using Paxi.Actors.Store;
-using Paxi.Client.Api;
-using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Actors.Clients;
 

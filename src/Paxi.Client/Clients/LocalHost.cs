@@ -2,9 +2,9 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Remoting;
 
-namespace Paxi.Client.Api;
+namespace Paxi.Actors.Clients;
 
 /// <summary>Finds the address by which others reach this machine.</summary>
 internal static class LocalHost

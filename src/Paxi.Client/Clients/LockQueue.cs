@@ -1,10 +1,6 @@
-using Paxi.Actors.Clients;
-using Paxi.Client.Api;
-using Paxi.Client.Locks;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Actors.Clients;
 
 // A cancelled waiter removes its key. A waiter that loses its lease or key goes to the end of the queue. A lock can
 // have 100,000 contenders.

@@ -1,10 +1,10 @@
 using System.Text.RegularExpressions;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
-using Paxi.Core.Status;
+using Paxi.Actors.Replicas;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
-namespace Paxi.Client.Api;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Keeps only the first warning of each outage of a peer. Akka.Remote warns about every failed connection attempt, and

@@ -1,4 +1,4 @@
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Clients;
 

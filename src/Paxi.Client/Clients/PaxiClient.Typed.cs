@@ -1,5 +1,5 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Clients;
 

@@ -7,13 +7,9 @@ using Microsoft.Extensions.Logging;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.StateMachines;
-using Paxi.Client.Api;
-using Paxi.Client.Members;
-using Paxi.Client.Sessions;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.Connections;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Clients;

@@ -6,10 +6,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Client.Api;
-using Paxi.Client.Members;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Hosting;

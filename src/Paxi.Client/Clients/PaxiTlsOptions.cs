@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using Paxi.Remoting.Security;
+using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Hosting;
 

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Paxi.Shared;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Encodes any text as one segment of a key. The result is short, non-empty, valid UTF-8, has no slash, and differs for

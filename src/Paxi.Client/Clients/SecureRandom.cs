@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Paxi.Client.Api;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The source of a client's session and lease IDs. A node's client serves all users, and one of them must not be able

@@ -1,9 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
-using Paxi.Actors.Clients;
-using Paxi.Client.Sessions;
 
-namespace Paxi.Client.Api;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The intake of all clients that an application creates around one client actor. The actor keeps each of its watchers

@@ -1,8 +1,7 @@
 using System.Runtime.CompilerServices;
-using Paxi.Actors.Clients;
-using Paxi.Client.WatchesAndLeases;
+using Paxi.Actors.Store;
 
-namespace Paxi.Client.Api;
+namespace Paxi.Actors.Clients;
 
 /// <summary>Finds the one <see cref="StoreClient"/> of any <see cref="IPaxiClient"/>.</summary>
 internal static class StoreClients

@@ -1,8 +1,7 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Paxi.Actors.Hosting;
 
-namespace Paxi.Shared;
+namespace Paxi.Actors.Hosting;
 
 /// <summary>Parses the HOCON section <c>client</c> of an Akka plugin into connection options.</summary>
 internal static class ClientSection

@@ -4,9 +4,8 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.DependencyInjection;
 using Microsoft.Extensions.Configuration;
-using Paxi.Actors.Hosting;
 
-namespace Paxi.Client.Hosting;
+namespace Paxi.Actors.Hosting;
 
 /// <summary>The connection string of an application's actor system.</summary>
 internal sealed class ConnectionSetup(string connectionString, Action<PaxiConnectionOptions>? configure) : Setup

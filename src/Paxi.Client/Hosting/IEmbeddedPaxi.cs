@@ -2,7 +2,7 @@ using Akka.Actor;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Clients;
 
-namespace Paxi.Client.Hosting;
+namespace Paxi.Actors.Hosting;
 
 /// <summary>Paxi inside an application's own actor system. The extension in Paxi.Actors implements it.</summary>
 internal interface IEmbeddedPaxi

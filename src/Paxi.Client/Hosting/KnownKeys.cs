@@ -2,7 +2,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using NearMiss = Paxi.Actors.Configuration.NearMiss;
 
-namespace Paxi.Shared;
+namespace Paxi.Actors.Hosting;
 
 /// <summary>Refuses unknown keys in the section of an Akka plugin, where a typo would select the default.</summary>
 internal static class KnownKeys

@@ -4,8 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Client.Hosting;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Hosting;
 

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting.Logging;
 using Microsoft.Extensions.Logging;
-using Paxi.Client.Api;
+using Paxi.Actors.Clients;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
 namespace Paxi.Actors.Hosting;

@@ -6,7 +6,6 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Client.Hosting;
 
 namespace Paxi.Actors.Hosting;
 

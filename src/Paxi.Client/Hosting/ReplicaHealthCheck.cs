@@ -1,8 +1,7 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 
-namespace Paxi.Client.Hosting;
+namespace Paxi.Actors.Hosting;
 
 /// <summary>Computes the result of a health check from a replica's status.</summary>
 internal static class ReplicaHealthCheck

@@ -3,12 +3,8 @@ using Akka.Hosting.Logging;
 using Microsoft.Extensions.Logging;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Client.Api;
-using Paxi.Client.Members;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Text;
 
-namespace Paxi.Client.Hosting;
+namespace Paxi.Actors.Hosting;
 
 /// <summary>
 /// Starts an application's client in a second actor system, which terminates with the first. Contact points need

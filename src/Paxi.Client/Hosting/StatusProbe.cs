@@ -2,10 +2,9 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Client.Members;
-using Paxi.Client.WatchesAndLeases;
+using Paxi.Actors.Store;
 
-namespace Paxi.Client.Hosting;
+namespace Paxi.Actors.Hosting;
 
 /// <summary>
 /// Gets a replica's status for a health check, with one request at a time. A replica does not answer a request that it

@@ -1,9 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The watches, leases, locks and scans of one <see cref="IPaxiClient"/>, built on that client's <c>SendAsync</c>.

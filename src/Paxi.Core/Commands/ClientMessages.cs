@@ -1,6 +1,5 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
-using Paxi.Core.Requests;
 
 namespace Paxi.Actors.Clients;
 

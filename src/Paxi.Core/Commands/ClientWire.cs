@@ -1,8 +1,7 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Requests;
+namespace Paxi.Actors.Commands;
 
 /// <summary>Encodes and decodes the messages between clients and replicas.</summary>
 internal static class ClientWire

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Requests;
+namespace Paxi.Actors.Commands;
 
 /// <summary>The parent of the spans that a replica records for a command.</summary>
 /// <param name="Sequence">The command's number in its session.</param>

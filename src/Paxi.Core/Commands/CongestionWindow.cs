@@ -1,4 +1,4 @@
-namespace Paxi.Shared;
+namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// Limits the bytes that a sender has in flight, so that their latency stays near a target of a little under a second.

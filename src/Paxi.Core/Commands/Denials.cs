@@ -1,10 +1,8 @@
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Requests;
+namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// Builds the reply to commands whose caller lacks a permission. It names no proposer, which distinguishes it from a

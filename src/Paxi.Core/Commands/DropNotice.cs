@@ -1,8 +1,7 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Requests;
+namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// Tells a client that a replica has dropped some commands or their results. Unlike a refusal, it does not say whether

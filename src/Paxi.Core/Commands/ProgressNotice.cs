@@ -1,8 +1,7 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Requests;
+namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// Tells a client that large commands are waiting for a saturated link, so that it does not resend them. It is a

@@ -1,8 +1,7 @@
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Requests;
+namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// Tells a client that the replica which it asked lacks a quorum for the keys of some commands. It travels as a

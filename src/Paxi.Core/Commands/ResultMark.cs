@@ -1,4 +1,4 @@
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// Remembers which cached command results one object held at the last call of <c>ObjectStates.ExpireResults</c>, so

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// Generates session IDs with the current hour in the high bits and random low bits. Clients that start at the same
@@ -18,7 +18,7 @@ internal static class SessionIds
     /// <param name="now">The client's current time. A wrong clock does no harm.</param>
     /// <param name="random">The source of the low bits.</param>
     /// <param name="floor">
-    /// The smallest ID that may be opened, as reported by <see cref="Commands.CommandStatus.SessionExpired"/>, or 0 at
+    /// The smallest ID that may be opened, as reported by <see cref="CommandStatus.SessionExpired"/>, or 0 at
     /// first.
     /// </param>
     /// <exception cref="InvalidOperationException">

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Paxi.Core.Requests;
+namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// The prefix that a gateway adds when it admits a command of version 2 or later. With it, even a replica that cannot

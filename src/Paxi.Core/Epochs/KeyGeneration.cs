@@ -1,5 +1,4 @@
 using Paxi.Actors.Wire;
-using Paxi.Core.Epochs;
 
 namespace Paxi.Actors.Epochs;
 

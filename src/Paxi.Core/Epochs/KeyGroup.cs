@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using Paxi.Actors.Quorums;
-using Paxi.Core.Quorums;
 
 namespace Paxi.Actors.Epochs;
 

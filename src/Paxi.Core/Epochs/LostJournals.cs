@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Epochs;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>The IDs of the journals of zones that were removed as lost. Immutable and compared by content.</summary>
 /// <remarks>

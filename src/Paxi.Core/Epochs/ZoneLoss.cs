@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Epochs;
 

@@ -1,6 +1,4 @@
-using Paxi.Actors.Quorums;
-
-namespace Paxi.Core.Quorums;
+namespace Paxi.Actors.Quorums;
 
 /// <summary>
 /// The quorums during a membership change: a set of votes is a quorum if it is a quorum of both the old and the new

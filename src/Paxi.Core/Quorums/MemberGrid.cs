@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using System.Numerics;
-using Paxi.Actors;
-using Paxi.Actors.Quorums;
 
-namespace Paxi.Core.Quorums;
+namespace Paxi.Actors.Quorums;
 
 /// <summary>The members of a quorum system by zone, as bit masks over their indexes.</summary>
 internal sealed class MemberGrid

@@ -1,7 +1,6 @@
 using System.Numerics;
-using Paxi.Actors.Quorums;
 
-namespace Paxi.Core.Quorums;
+namespace Paxi.Actors.Quorums;
 
 /// <summary>
 /// Finds a quorum of one rule that is disjoint from a quorum of another. The check is exact: replicas within a zone are

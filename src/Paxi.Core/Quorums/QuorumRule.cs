@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Numerics;
-using Paxi.Core.Quorums;
 
 namespace Paxi.Actors.Quorums;
 

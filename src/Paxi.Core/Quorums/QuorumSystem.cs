@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Paxi.Core.Quorums;
 
 namespace Paxi.Actors.Quorums;
 

@@ -1,8 +1,6 @@
 using System.Numerics;
-using Paxi.Actors;
-using Paxi.Actors.Quorums;
 
-namespace Paxi.Core.Quorums;
+namespace Paxi.Actors.Quorums;
 
 /// <summary>A quorum system with one rule for each phase. The constructor checks that the quorums intersect.</summary>
 internal sealed class RuleQuorumSystem : QuorumSystem

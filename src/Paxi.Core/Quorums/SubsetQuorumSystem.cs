@@ -1,8 +1,6 @@
 using System.Numerics;
-using Paxi.Actors;
-using Paxi.Actors.Quorums;
 
-namespace Paxi.Core.Quorums;
+namespace Paxi.Actors.Quorums;
 
 /// <summary>Embeds a quorum system in a larger list of members, whose additional votes do not count.</summary>
 internal sealed class SubsetQuorumSystem : QuorumSystem

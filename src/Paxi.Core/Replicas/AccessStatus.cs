@@ -1,7 +1,6 @@
 using System.Globalization;
-using Paxi.Actors.Replicas;
 
-namespace Paxi.Core.Status;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>How a replica's access rules compare with those of its peers. It reveals nothing about them.</summary>
 /// <param name="Same">The number of connected replicas with the same rules.</param>

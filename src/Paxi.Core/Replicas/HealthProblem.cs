@@ -1,4 +1,4 @@
-namespace Paxi.Core.Status;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>The reasons for which a replica is not ready.</summary>
 internal enum ProblemKind

@@ -1,7 +1,6 @@
 using System.Globalization;
-using Paxi.Actors.Replicas;
 
-namespace Paxi.Shared;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>A violated invariant of Paxi's own code.</summary>
 /// <param name="rule">The invariant, such as "a promise never decreases".</param>

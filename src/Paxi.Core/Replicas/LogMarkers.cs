@@ -1,4 +1,4 @@
-namespace Paxi.Core.Status;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// The words by which log filters recognize warnings of the transport, because Akka passes them on as text. They become

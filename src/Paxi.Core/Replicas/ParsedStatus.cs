@@ -1,7 +1,4 @@
-using Paxi.Actors;
-using Paxi.Actors.Replicas;
-
-namespace Paxi.Core.Status;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// The typed form of a <see cref="ReplicaStatus"/>, on which all decisions are based. A value is null, empty or false

@@ -1,6 +1,4 @@
-using Paxi.Actors.Replicas;
-
-namespace Paxi.Core.Status;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// All releases exchange <see cref="ReplicaStatus.Reason"/> as text, so these markers in it are part of the wire

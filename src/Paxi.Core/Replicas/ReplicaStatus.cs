@@ -1,5 +1,4 @@
 using Paxi.Actors.Wire;
-using Paxi.Core.Status;
 
 namespace Paxi.Actors.Replicas;
 

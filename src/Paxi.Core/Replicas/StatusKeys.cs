@@ -1,4 +1,4 @@
-namespace Paxi.Shared;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// The status keys that <c>StatusParser</c> reads. Other releases read them too, so they are part of the wire format.

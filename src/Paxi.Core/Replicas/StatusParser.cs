@@ -1,10 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Paxi.Actors;
-using Paxi.Actors.Replicas;
-using Paxi.Shared;
 
-namespace Paxi.Core.Status;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Converts the text of a status into a <see cref="ParsedStatus"/>. A malformed value counts as

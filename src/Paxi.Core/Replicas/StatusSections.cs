@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Paxi.Actors;
 
-namespace Paxi.Core.Status;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>A replica's connections to the other voters.</summary>
 /// <param name="HasAnswered">False if the links were too busy to report their status.</param>

@@ -1,7 +1,6 @@
 using System.Buffers;
-using Paxi.Actors.StateMachines;
 
-namespace Paxi.Core.StateMachines;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Reads a snapshot that is completely in memory in chunks, and releases each segment once it is read.

@@ -1,8 +1,7 @@
 using System.Buffers;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.StateMachines;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Joins the chunks of a snapshot for a state machine that reads it in one piece.</summary>
 /// <param name="machine">The name of the state machine, for error messages.</param>

@@ -1,4 +1,4 @@
-namespace Paxi.Core.StateMachines;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Identifies the built-in key-value store to layers that cannot refer to its class.</summary>
 internal interface IBuiltInStore;

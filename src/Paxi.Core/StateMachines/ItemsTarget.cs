@@ -1,7 +1,6 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.StateMachines;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Reads a snapshot item by item as its parts arrive.</summary>
 internal abstract class ItemsTarget : ISnapshotTarget

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Paxi.Core.StateMachines;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Hashes keys with the runtime's string hash (Marvin, seeded randomly in each process), so that an attacker cannot

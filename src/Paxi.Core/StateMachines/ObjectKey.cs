@@ -1,5 +1,4 @@
 using System.Text;
-using Paxi.Core.StateMachines;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,8 +1,7 @@
 using System.Buffers.Binary;
 using Paxi.Actors.Wire;
-using Paxi.Core.Wire;
 
-namespace Paxi.Core.StateMachines;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Reads data that arrives in parts, which may be split at any byte. Complete items are read directly from the part,

@@ -1,7 +1,6 @@
 using System.Buffers;
-using Paxi.Actors.StateMachines;
 
-namespace Paxi.Core.StateMachines;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Collects a complete snapshot in memory, up to a limit. It uses segments, so that growing copies nothing.

@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The reads with which the .NET client finds out whether a cluster works and what it offers. Every user who may read

@@ -1,4 +1,4 @@
-namespace Paxi.Shared;
+namespace Paxi.Actors.Store;
 
 // How revisions, fencing tokens and event offsets keep growing when data goes back in time.
 //

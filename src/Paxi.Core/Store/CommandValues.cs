@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>Converts the text that callers pass as values.</summary>
 internal static class CommandValues

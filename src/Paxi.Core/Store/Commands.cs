@@ -6,7 +6,6 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Clients;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The highest revision and fencing token that a key may have had before the cluster erased or lost it. Replicas

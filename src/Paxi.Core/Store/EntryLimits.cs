@@ -2,10 +2,9 @@ using System.Text;
 using System.Text.Unicode;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 using static System.FormattableString;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The size limits of a command. Replicas of all releases must reject the same commands, also when they replay an old

@@ -1,9 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Reads the <see cref="FailureKind"/> from the words that mark it in a replica's result. These markers and those of

@@ -1,4 +1,4 @@
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 // Level 1 needs only a majority in a cluster that has had its ID since epoch 1. Only a write enables the larger limits
 // of a level; until then, a Get or a read-only transaction that needs them fails with TooLarge.

@@ -1,7 +1,6 @@
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Leases where each key has its own log. Such a lease has one key and exists only in that key's state, so its ID

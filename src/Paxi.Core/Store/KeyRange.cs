@@ -1,5 +1,3 @@
-using Paxi.Core.Commands;
-
 namespace Paxi.Actors.Store;
 
 /// <summary>

@@ -1,11 +1,10 @@
 using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Store;
 
 /// <summary>Encodes the commands of the key-value store and decodes their results.</summary>
 internal static class KeyValueCodec

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>The limits of commands, and their error messages. The client and the store apply the same ones.</summary>
 /// <remarks>Sessions store the text of a refusal, so it is replicated state and must not be reworded.</remarks>

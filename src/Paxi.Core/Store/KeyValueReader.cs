@@ -1,7 +1,7 @@
 using System.Globalization;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>The first byte of a command of the key-value store.</summary>
 internal enum KeyValueOperation : byte

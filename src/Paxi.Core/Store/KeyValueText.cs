@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
+using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Store;
 
 /// <summary>Formats encoded commands of the key-value store for people, for example <c>set k "v"</c>.</summary>
 internal static class KeyValueText

@@ -1,7 +1,6 @@
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Encodes <see cref="StoreCommand.LeaseScope"/>. Only the store knows which keys a lease has when a command is

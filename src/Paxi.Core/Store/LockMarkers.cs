@@ -1,4 +1,4 @@
-namespace Paxi.Shared;
+namespace Paxi.Actors.Store;
 
 /// <summary>Recognizes the keys and writes of single-key locks without decoding a command.</summary>
 internal static class LockMarkers

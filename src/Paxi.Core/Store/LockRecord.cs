@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 // Without a total order of all commands, a lock is a record in one key, NAME/.lock/state:
 //

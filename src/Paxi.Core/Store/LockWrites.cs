@@ -1,8 +1,6 @@
 using System.Globalization;
-using Paxi.Actors.Store;
-using Paxi.Shared;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Recognizes the keys of locks and elections, for which a full store has a reserve. The gateway admits writes by these

@@ -1,5 +1,4 @@
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 

@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>A union of key ranges, which finds the range of a key by binary search.</summary>
 internal sealed class RangeSet

@@ -1,8 +1,7 @@
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Writes keys with the revisions that they had in another store, and discards the history. It creates no changes, so

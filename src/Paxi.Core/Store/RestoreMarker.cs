@@ -1,4 +1,4 @@
-namespace Paxi.Shared;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The key that exists while a restore or an import writes a journal of Paxi.Persistence. It is below the journal's

@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Reads one page of a range where the protocol has no total order. The result is a <see cref="KeyPage"/>. The gateway

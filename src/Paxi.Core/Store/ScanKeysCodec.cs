@@ -1,7 +1,6 @@
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The bytes of a <see cref="ScanKeys"/> after its code and signature. <see cref="StoreCommandReader"/> does not know

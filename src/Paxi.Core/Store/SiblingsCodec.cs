@@ -1,9 +1,9 @@
 using System.Text;
 using Paxi.Actors.Clients;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
-namespace Paxi.Actors.StateMachines;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Encodes a <see cref="SiblingCommand"/> as a basic command in a wrapper. A protocol with siblings removes the

@@ -1,8 +1,7 @@
 using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>Finds the keys of a command that needs no total order of commands.</summary>
 internal static class SingleKeys

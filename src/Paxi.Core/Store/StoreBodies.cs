@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Inspects and marks encoded <see cref="StoreCommand"/>s for a gateway. The mark says that every voter supports the

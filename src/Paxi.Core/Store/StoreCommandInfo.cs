@@ -1,4 +1,4 @@
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>An entry of the <see cref="StoreCommandTable"/>.</summary>
 /// <param name="Level">The level on which the voters must have agreed before the command enters the log.</param>

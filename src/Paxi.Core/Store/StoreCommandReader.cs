@@ -1,8 +1,7 @@
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>Decodes and validates a command in the format of <see cref="StoreCommandWriter"/>.</summary>
 internal ref struct StoreCommandReader

@@ -1,8 +1,7 @@
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 using static System.FormattableString;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Validates a <see cref="StoreCommand"/> independently of the store's content. The client and the store apply the same

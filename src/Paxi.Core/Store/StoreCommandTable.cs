@@ -1,9 +1,8 @@
-using Paxi.Actors.Store;
-using static Paxi.Core.Commands.FeatureLevel;
-using static Paxi.Core.Commands.StoreAccess;
-using static Paxi.Core.Commands.StoreSender;
+using static Paxi.Actors.Store.FeatureLevel;
+using static Paxi.Actors.Store.StoreAccess;
+using static Paxi.Actors.Store.StoreSender;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The first byte of an encoded <see cref="StoreCommand"/>. Lower values are a <see cref="KeyValueOperation"/>.

@@ -1,9 +1,8 @@
 using System.Diagnostics;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// A <see cref="StoreCommand"/> as bytes: its <see cref="StoreCode"/>, and then as below. Numbers are the varints of

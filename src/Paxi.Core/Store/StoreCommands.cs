@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 using Paxi.Actors.Clients;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 

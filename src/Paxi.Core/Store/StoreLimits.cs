@@ -1,6 +1,4 @@
-using Paxi.Shared;
-
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 // In the history of revisions, a change counts with its key and with its new and old values. A revision that is larger
 // than the whole history is discarded immediately, with all earlier ones.

@@ -2,9 +2,8 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Encodes a <see cref="StoreRefusal"/> in the error text of an invalid or refused command: one line, followed by

@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The prefix that a client puts before a <see cref="StoreCommand"/>. Replicas would diverge if some executed a command

@@ -1,7 +1,6 @@
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Decodes the result of a <see cref="StoreCommand"/>: the store's revision, followed by the fields below. Numbers are

@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 // The store measures the time of leases with ticks that one replica writes to the log. Counted from the execution of
 // its last renewal, a lease normally outlasts its TTL by 0.3 s, 3.5 times the write latency and 0.1%, or more if the

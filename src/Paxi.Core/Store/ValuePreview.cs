@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>Shows the beginning of a value on one line, without anything that could control a terminal.</summary>
 internal static class ValuePreview

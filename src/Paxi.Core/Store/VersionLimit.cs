@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// How many versions the keys of a write keep, where each key has its own log. The proposer chooses it, and it is part

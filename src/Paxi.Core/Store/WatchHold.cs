@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
 
-namespace Paxi.Core.Commands;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Asks a replica to hold a local <see cref="ReadChanges"/> until one of its keys changes. The request is the read's

@@ -1,8 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Paxi.Actors.Wire;
 
-namespace Paxi.Core.Wire;
+namespace Paxi.Actors.Wire;
 
 /// <summary>Writes the encodings of <see cref="WireWriter"/> to any buffer writer.</summary>
 internal static class BufferWriting

@@ -2,13 +2,12 @@ using System.Text;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
+using Paxi.Actors.Security;
 using Paxi.Node.Common;
 using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
 using static System.FormattableString;
 
 namespace Paxi.Node.Administration;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 using Paxi.Node.Embedded;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Administration;
 

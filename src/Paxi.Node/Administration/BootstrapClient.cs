@@ -1,11 +1,11 @@
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Epochs.Messages;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Security;
 using Paxi.Node.Discovery;
 using Paxi.Node.Embedded;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Administration;
 

@@ -1,16 +1,14 @@
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
 using Paxi.Node.Common;
 using Paxi.Node.Embedded;
 using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Administration;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Scheduling;
 
 namespace Paxi.Node.Backups;
 

@@ -3,13 +3,13 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Backups;
 

@@ -5,7 +5,6 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;

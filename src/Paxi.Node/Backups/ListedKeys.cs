@@ -3,7 +3,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;

@@ -1,5 +1,4 @@
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
 
 namespace Paxi.Node.Budgets;
 

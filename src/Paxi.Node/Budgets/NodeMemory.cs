@@ -1,9 +1,8 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Node.Budgets;
 

@@ -1,9 +1,8 @@
 using System.CommandLine;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Node.Common;
 using Paxi.Node.Discovery;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli;
 

@@ -2,15 +2,12 @@ using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Client.Members;
-using Paxi.Client.Sessions;
 using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Embedded;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Node.Cli;
 

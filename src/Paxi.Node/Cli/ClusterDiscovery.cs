@@ -1,8 +1,7 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
-using Paxi.Client.Sessions;
 using Paxi.Node.Embedded;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli;
 

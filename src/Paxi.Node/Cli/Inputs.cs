@@ -6,7 +6,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.CommandLine;
 
 namespace Paxi.Node.Cli;
 

@@ -1,11 +1,10 @@
 using System.Net;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.Discovery;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli;
 

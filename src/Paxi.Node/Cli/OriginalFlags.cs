@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Node.Cli;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Paxi.Remoting.Configuration;
+using Paxi.Actors.Configuration;
 
 namespace Paxi.Node.Common;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Node.Common;
 

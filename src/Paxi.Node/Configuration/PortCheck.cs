@@ -3,8 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Security;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Node.Configuration;
 

@@ -1,8 +1,6 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Text;
 
 namespace Paxi.Node.Configuration;
 

@@ -1,4 +1,4 @@
-using Paxi.Core.Status;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
 
 namespace Paxi.Node.Diagnosis;

@@ -1,7 +1,6 @@
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 using Paxi.Node.Common;
 
 namespace Paxi.Node.Diagnosis;

@@ -3,7 +3,6 @@ using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 using Paxi.Node.Common;
 using Paxi.Node.UnversionedApi;
 

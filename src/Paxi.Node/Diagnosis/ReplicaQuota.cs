@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
 
 namespace Paxi.Node.Diagnosis;
 

@@ -2,10 +2,9 @@ using System.Globalization;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Node.Administration;
 using Paxi.Node.Common;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Node.Diagnosis;

@@ -6,17 +6,16 @@ using System.Security.Authentication;
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
-using Paxi.Client.Members;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.Discovery;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
-using Paxi.Client.Members;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Node.Discovery;
 

@@ -2,13 +2,11 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.Discovery;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Discovery;
 

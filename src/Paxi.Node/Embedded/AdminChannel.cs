@@ -1,16 +1,12 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
-using Paxi.Client.Api;
-using Paxi.Client.Members;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Node.Embedded;
 

@@ -2,11 +2,11 @@ using System.Text;
 using System.Text.Json;
 using Akka.Actor;
 using Paxi.Actors.Administration;
-using Paxi.Client.Members;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Security;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Embedded;
 

@@ -2,9 +2,9 @@ using System.Runtime.CompilerServices;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Security;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Mvcc;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Embedded;
 

@@ -1,9 +1,9 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Store;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
@@ -12,7 +12,6 @@ using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Etcd;
 

@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Etcd;
 

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
 using Paxi.Node.Etcd.Messages;
+using Member = Paxi.Node.Etcd.Messages.Member;
 
 namespace Paxi.Node.Etcd;
 

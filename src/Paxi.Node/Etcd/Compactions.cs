@@ -2,7 +2,6 @@ using Grpc.Core;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Status;
 
 namespace Paxi.Node.Etcd;
 

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.Etcd.Messages;
 

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Etcd;
 

@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 
 namespace Paxi.Node.Etcd;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using Paxi.Actors.Journal;
-using Paxi.Core.Status;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Monitoring;
 using Prometheus;
 

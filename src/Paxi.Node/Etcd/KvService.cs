@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
 
@@ -70,7 +69,7 @@ internal sealed class KvService(Backend backend) : KV.KVBase
     {
         var transaction = Requests.Of(request, backend.MaxTransactionOperations);
         var writes = Requests.Writes(transaction);
-        if (backend.HasKeyLogs && Paxi.Core.Commands.SingleKeys.Of(transaction) is null)
+        if (backend.HasKeyLogs && Paxi.Actors.Store.SingleKeys.Of(transaction) is null)
         {
             throw SingleKeys.NotOffered(backend.Protocol);
         }

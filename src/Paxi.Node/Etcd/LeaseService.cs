@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Grpc.Core;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;

@@ -1,8 +1,6 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.Locks;
-using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Etcd.Messages.Locks;
 

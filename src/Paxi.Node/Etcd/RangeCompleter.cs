@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
 namespace Paxi.Node.Etcd;
 

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Node.Etcd;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;

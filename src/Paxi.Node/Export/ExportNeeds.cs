@@ -1,9 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
+using Paxi.Actors.Wire;
 using Paxi.Node.Common;
-using Paxi.Shared;
 
 namespace Paxi.Node.Export;
 

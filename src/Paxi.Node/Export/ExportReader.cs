@@ -6,7 +6,6 @@ using System.Text.Unicode;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
 namespace Paxi.Node.Export;
 

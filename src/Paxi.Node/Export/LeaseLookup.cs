@@ -1,8 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Node.Export;
 

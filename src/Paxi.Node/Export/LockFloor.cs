@@ -1,4 +1,4 @@
-using Paxi.Shared;
+using Paxi.Actors.Store;
 
 namespace Paxi.Node.Export;
 

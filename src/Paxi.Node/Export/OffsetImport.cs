@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Store;
-using Paxi.Shared;
 
 namespace Paxi.Node.Export;
 

@@ -1,6 +1,6 @@
 using System.IO.Compression;
+using Paxi.Actors.Configuration;
 using Paxi.Node.Migration;
-using Paxi.Remoting.Text;
 
 namespace Paxi.Node.Export;
 

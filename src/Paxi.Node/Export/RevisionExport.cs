@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Node.Export;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
 using Paxi.Node.Common;
 using Paxi.Node.Discovery;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 

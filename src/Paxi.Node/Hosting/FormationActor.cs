@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
 using Paxi.Actors.Membership;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Node.Hosting;
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
 using Paxi.Node.Configuration;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 

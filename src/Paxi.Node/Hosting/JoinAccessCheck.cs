@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Security;
 using Paxi.Node.Discovery;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
@@ -9,8 +10,6 @@ using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Stamps;
 using Paxi.Node.Configuration;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.ActorPaths;
 
 namespace Paxi.Node.Hosting;
 

@@ -4,13 +4,13 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
-using Paxi.Actors.Sessions;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Node.Configuration;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.Admission;
 
 namespace Paxi.Node.Hosting;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Core.Status;
 using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Hosting;

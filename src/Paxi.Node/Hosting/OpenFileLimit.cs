@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Paxi.Remoting.Transport.Admission;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Node.Hosting;
 

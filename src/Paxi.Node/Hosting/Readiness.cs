@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 
 namespace Paxi.Node.Hosting;
 

@@ -4,11 +4,9 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
 using Paxi.Node.Configuration;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Text;
 
 namespace Paxi.Node.Hosting;
 

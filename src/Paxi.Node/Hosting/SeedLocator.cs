@@ -3,11 +3,11 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Membership;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Node.Discovery;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.Hosting;
 

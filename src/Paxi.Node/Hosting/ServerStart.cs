@@ -2,12 +2,11 @@ using System.Collections.Immutable;
 using System.Net;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
+using Paxi.Actors.Remoting;
 using Paxi.Node.Configuration;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.Hosting;
 

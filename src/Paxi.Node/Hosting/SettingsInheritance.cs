@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 

@@ -3,7 +3,6 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 
 namespace Paxi.Node.Hosting;
 

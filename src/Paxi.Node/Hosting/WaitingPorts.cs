@@ -5,16 +5,15 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 using Paxi.Node.Discovery;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.WebServer;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Node.Hosting;
 

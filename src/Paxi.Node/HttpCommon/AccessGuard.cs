@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.HttpCommon;
 

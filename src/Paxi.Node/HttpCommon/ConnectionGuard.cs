@@ -3,9 +3,8 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Admission;
 
 namespace Paxi.Node.HttpCommon;
 

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.HttpCommon;
 

@@ -5,8 +5,8 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Node.Common;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.HttpCommon;
 

@@ -4,9 +4,9 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Node.Common;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.HttpCommon;
 

@@ -1,9 +1,7 @@
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Node.HttpCommon;
 

@@ -3,8 +3,6 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;

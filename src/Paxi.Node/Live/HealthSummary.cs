@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Core.Status;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.UnversionedApi;

@@ -5,11 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Client.Locks;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Node.Common;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Live;
 

@@ -3,15 +3,14 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Node.Live;
 

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Telemetry;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Live;
 

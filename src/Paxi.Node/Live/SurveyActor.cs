@@ -3,9 +3,9 @@ using System.Text.Json;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Live;
 

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Migration;
 

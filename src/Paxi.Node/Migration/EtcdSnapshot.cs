@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Text;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Node.Common;
 using KeyRecord = Paxi.Node.Etcd.Messages.KeyValue;
 

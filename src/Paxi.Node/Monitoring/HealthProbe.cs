@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 using Paxi.Node.Common;
 
 namespace Paxi.Node.Monitoring;

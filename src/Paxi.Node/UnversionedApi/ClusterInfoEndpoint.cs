@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Discovery;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.UnversionedApi;
 

@@ -5,14 +5,11 @@ using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Configuration;
-using Paxi.Shared;
 
 namespace Paxi.Node.UnversionedApi;
 

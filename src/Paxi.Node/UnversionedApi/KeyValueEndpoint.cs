@@ -5,11 +5,9 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.UnversionedApi;
 

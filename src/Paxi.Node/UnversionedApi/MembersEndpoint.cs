@@ -4,8 +4,6 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.Levels;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Paxi.Core.Status;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Node.UnversionedApi;
 

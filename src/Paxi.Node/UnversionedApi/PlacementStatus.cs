@@ -3,10 +3,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Akka.Configuration;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Common;
-using Paxi.Remoting.Configuration;
-using Paxi.Shared;
 
 namespace Paxi.Node.UnversionedApi;
 

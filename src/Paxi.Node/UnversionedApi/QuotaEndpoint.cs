@@ -2,7 +2,7 @@ using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 

@@ -2,7 +2,6 @@ using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.UnversionedApi;
 

@@ -4,11 +4,9 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
-using Paxi.Shared;
 
 namespace Paxi.Node.UnversionedApi;
 

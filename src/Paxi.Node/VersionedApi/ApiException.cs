@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http;
-using Paxi.Remoting.Security;
+using Paxi.Actors.Security;
 
 namespace Paxi.Node.VersionedApi;
 

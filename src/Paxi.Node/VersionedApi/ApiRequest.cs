@@ -5,13 +5,10 @@ using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Client.Locks;
-using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.VersionedApi;
 

@@ -1,10 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Client.Locks;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 
 namespace Paxi.Node.VersionedApi;
 

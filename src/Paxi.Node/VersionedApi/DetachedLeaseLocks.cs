@@ -1,7 +1,4 @@
 using Paxi.Actors.Store;
-using Paxi.Client.Locks;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 
 namespace Paxi.Node.VersionedApi;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Microsoft.Net.Http.Headers;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.VersionedApi;

@@ -1,8 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
 using Paxi.Actors.Store;
-using Paxi.Client.Locks;
-using Paxi.Core.Commands;
 
 namespace Paxi.Node.VersionedApi;
 

@@ -1,6 +1,4 @@
 using Paxi.Actors.Store;
-using Paxi.Client.Locks;
-using Paxi.Core.Commands;
 
 namespace Paxi.Node.VersionedApi;
 

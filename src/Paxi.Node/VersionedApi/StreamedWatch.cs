@@ -1,7 +1,6 @@
 using System.Globalization;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
 using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.VersionedApi;

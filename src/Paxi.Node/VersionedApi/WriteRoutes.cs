@@ -1,8 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Node.Budgets;
 using Paxi.Node.HttpCommon;
 

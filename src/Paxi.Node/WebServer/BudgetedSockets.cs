@@ -2,9 +2,9 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Transport.Admission;
 
 namespace Paxi.Node.WebServer;
 

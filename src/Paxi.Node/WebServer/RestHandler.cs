@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.Budgets;
 using Paxi.Node.Common;

@@ -10,7 +10,6 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Paxi.Actors.Security;
 using Paxi.Node.Budgets;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Node.WebServer;
 

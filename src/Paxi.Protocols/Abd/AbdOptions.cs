@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Paxi.Actors.Rounds;
+using Paxi.Protocols.Common;
 using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.Abd;

@@ -2,7 +2,6 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Abd;
 

@@ -1,4 +1,4 @@
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.Blockchain;
 

@@ -7,7 +7,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Blockchain;
 

@@ -9,7 +9,6 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Chain;
 

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Common;
 using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.Chain;

@@ -1,7 +1,6 @@
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Chain;
 

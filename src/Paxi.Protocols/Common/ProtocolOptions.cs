@@ -3,7 +3,7 @@ using Akka.Configuration;
 using Paxi.Actors.StateMachines;
 using static Paxi.Actors.Configuration.OptionReader;
 
-namespace Paxi.Protocols;
+namespace Paxi.Protocols.Common;
 
 /// <summary>
 /// The settings that protocols have in common, from the section <c>paxi</c>; each is described in

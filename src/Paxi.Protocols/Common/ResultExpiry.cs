@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Akka.Configuration;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 

@@ -5,7 +5,6 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Dynamo;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Common;
 using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.Dynamo;

@@ -1,7 +1,7 @@
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Dynamo;
 

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Dynamo;
 

@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Dynamo;

@@ -3,7 +3,6 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Common;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Dynamo;
 

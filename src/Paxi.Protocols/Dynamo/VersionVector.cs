@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Common;
 

@@ -1,5 +1,5 @@
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Dynamo;

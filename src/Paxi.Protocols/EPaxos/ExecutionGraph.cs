@@ -1,7 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.EPaxos;
 

@@ -1,6 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.EPaxos;
 

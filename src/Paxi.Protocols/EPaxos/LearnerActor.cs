@@ -1,11 +1,10 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Logs;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.EPaxos;
 

@@ -1,7 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
-using Paxi.Protocols.Common.Paxos;
 using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.HPaxos;

@@ -10,7 +10,6 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Common;
-using Paxi.Protocols.Common.Paxos;
 using Paxi.Protocols.Paxos;
 using static Paxi.Protocols.HPaxos.VoterState;
 

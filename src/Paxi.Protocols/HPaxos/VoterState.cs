@@ -1,7 +1,6 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.Common.Paxos;
 using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.HPaxos;

@@ -5,8 +5,7 @@ using Paxi.Actors.Detector;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.Common.Paxos;
-using Paxi.Shared;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.Paxos;
 

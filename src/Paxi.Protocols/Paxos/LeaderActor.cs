@@ -8,8 +8,6 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Common;
-using Paxi.Protocols.Common.Paxos;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Paxos;
 

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
@@ -9,7 +8,6 @@ using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Common;
-using Paxi.Protocols.Common.Paxos;
 
 namespace Paxi.Protocols.Paxos;
 

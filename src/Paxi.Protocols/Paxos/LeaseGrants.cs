@@ -1,5 +1,5 @@
 using Paxi.Actors;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.Paxos;
 

@@ -7,6 +7,8 @@ using Paxi.Actors.Detector;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Scheduling;
+using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.PaxosGroups;

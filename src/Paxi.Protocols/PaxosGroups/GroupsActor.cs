@@ -2,9 +2,9 @@ using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Paxos;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.PaxosGroups;
 

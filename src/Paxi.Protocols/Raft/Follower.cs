@@ -1,5 +1,5 @@
+using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Raft;
 

@@ -5,9 +5,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.Common.Paxos;
 using Paxi.Protocols.Paxos;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.SDPaxos;
 

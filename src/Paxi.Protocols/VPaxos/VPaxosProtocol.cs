@@ -1,5 +1,5 @@
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Policies;
+using Paxi.Protocols.Common;
 using Paxi.Protocols.Zones;
 using static Paxi.Actors.Configuration.OptionReader;
 

@@ -1,8 +1,4 @@
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Acceptor;
-using Paxi.Protocols.WPaxos.Learner;
-using Paxi.Protocols.WPaxos.Owners;
-using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 

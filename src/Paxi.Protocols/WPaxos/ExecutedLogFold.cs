@@ -1,7 +1,5 @@
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Learner;
-using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 

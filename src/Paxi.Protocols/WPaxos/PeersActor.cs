@@ -2,9 +2,6 @@ using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 

@@ -8,13 +8,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners;
-using Paxi.Protocols.WPaxos.Owners.Routing;
-using Paxi.Protocols.WPaxos.Policies;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Protocols.WPaxos.Sweeps;
-using Paxi.Protocols.WPaxos.Sync;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.WPaxos;
 

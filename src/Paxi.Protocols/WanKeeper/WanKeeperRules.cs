@@ -1,5 +1,5 @@
+using Paxi.Actors.Replicas;
 using Paxi.Protocols.Zones;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.WanKeeper;
 

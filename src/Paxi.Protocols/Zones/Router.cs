@@ -4,7 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Policies;
+using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.Zones;
 

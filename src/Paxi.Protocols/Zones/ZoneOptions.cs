@@ -6,7 +6,6 @@ using Paxi.Actors.Replicas;
 using Paxi.Protocols.Common;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
-using Paxi.Protocols.WPaxos.Policies;
 using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.Zones;

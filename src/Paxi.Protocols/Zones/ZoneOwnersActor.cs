@@ -3,12 +3,13 @@ using Akka.Event;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.Zones;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Akka.Configuration;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>Parses <c>paxi.client.cluster-id</c>, which selects the cluster that a client accepts.</summary>
 internal static class ClusterIdSetting

@@ -1,9 +1,7 @@
 using System.Globalization;
 using Akka.Configuration;
-using Paxi.Actors.Configuration;
-using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// Checks that Akka.Remote's frames can hold Paxi's messages. Akka discards an oversized message on every attempt, so

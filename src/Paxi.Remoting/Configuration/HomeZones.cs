@@ -4,7 +4,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Epochs;
 
-namespace Paxi.Shared;
+namespace Paxi.Actors.Configuration;
 
 // The setting can list 64 prefixes of up to 256 bytes.
 

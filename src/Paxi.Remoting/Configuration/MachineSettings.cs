@@ -1,7 +1,5 @@
 using Akka.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Text;
 
 namespace Paxi.Actors.Configuration;
 

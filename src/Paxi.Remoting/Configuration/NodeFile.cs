@@ -3,12 +3,8 @@ using System.Globalization;
 using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
-using Paxi.Actors;
-using Paxi.Actors.Configuration;
-using Paxi.Remoting.Text;
-using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// Reads a configuration that describes one node in the usual keys of Akka.NET, instead of listing the replicas in

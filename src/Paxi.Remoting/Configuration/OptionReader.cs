@@ -1,6 +1,5 @@
 using System.Globalization;
 using Akka.Configuration;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Configuration;
 

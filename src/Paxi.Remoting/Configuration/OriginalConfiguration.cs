@@ -1,12 +1,8 @@
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Paxi.Actors;
-using Paxi.Actors.Configuration;
-using Paxi.Remoting.Text;
-using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// Translates the <c>config.json</c> of the original Paxi to the section <c>paxi</c>. JSON is HOCON, so the file is

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Commands;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Configuration;
 

@@ -2,9 +2,8 @@ using System.Globalization;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Epochs;
-using Paxi.Remoting.Text;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>Reads <c>placement</c> and <c>grid</c> from the section <c>paxi</c>, with its defaults.</summary>
 internal static class PlacementSettings

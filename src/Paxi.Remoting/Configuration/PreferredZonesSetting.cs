@@ -3,7 +3,7 @@ using System.Globalization;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>Parses <c>paxi.leader.preferred-zones</c>, the zones in which the leader should run.</summary>
 internal static class PreferredZonesSetting

@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// The settings that no longer exist. A file may keep one with the value that describes this release, because replicas

@@ -3,14 +3,10 @@ using System.Globalization;
 using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
-using Paxi.Actors;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Text;
-using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
+using Paxi.Actors.Security;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// Reads the sections <c>address</c>, <c>http-address</c> and <c>etcd-address</c>, which list the replicas and their

@@ -2,10 +2,9 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Quorums;
-using Paxi.Core.Commands;
-using Paxi.Shared;
+using Paxi.Actors.Store;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>The type and range of a setting's value. The type is inferred from the setting's default.</summary>
 internal sealed partial class SettingKind

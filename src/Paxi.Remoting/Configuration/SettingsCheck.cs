@@ -1,9 +1,6 @@
 using Akka.Configuration.Hocon;
-using Paxi.Actors.Configuration;
-using Paxi.Remoting.Text;
-using Paxi.Shared;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// Validates a file's section <c>paxi</c> against the reference configuration. Every key must exist there, and its

@@ -4,15 +4,10 @@ using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Text;
-using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>Builds <see cref="PaxiSettings"/> from a file and the command line.</summary>
 internal static class SettingsLoader

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Text;
 
 namespace Paxi.Actors.Configuration;
 

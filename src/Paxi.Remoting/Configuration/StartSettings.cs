@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
-using Paxi.Actors;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>Parses the settings that affect only how a replica starts. The keys are relative to <c>paxi</c>.</summary>
 internal static class StartSettings

@@ -1,8 +1,7 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Paxi.Actors.Configuration;
 
-namespace Paxi.Remoting.Configuration;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// Rewrites HOCON's <c>yes</c> and <c>no</c> as <c>on</c> and <c>off</c>, because Akka's parser does not read them as

@@ -3,14 +3,12 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Security;
+using Paxi.Actors.Security;
 
-namespace Paxi.Remoting.Discovery;
+namespace Paxi.Actors.Discovery;
 
 /// <summary>
 /// The description of a cluster that a replica gives to a node or client without a configuration file. The same JSON is

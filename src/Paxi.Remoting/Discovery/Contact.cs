@@ -5,9 +5,8 @@ using System.Text.RegularExpressions;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
-using Paxi.Remoting.Configuration;
 
-namespace Paxi.Remoting.Discovery;
+namespace Paxi.Actors.Discovery;
 
 /// <summary>A node's address as a user types it: <c>HOST:PORT</c>, with an optional scheme.</summary>
 /// <param name="Scheme">

@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Paxi.Actors;
 
-namespace Paxi.Remoting.Discovery;
+namespace Paxi.Actors.Discovery;
 
 /// <summary>
 /// Tells a replica that a node at another address has started with its ID. The node sends the text to the actor

@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Paxi.Actors;
 
-namespace Paxi.Remoting.Messages;
+namespace Paxi.Actors.Links;
 
 /// <summary>
 /// Detects at the receiver that a connection is saturated: it spends most of its time waiting for the rest of a frame.

@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Messages;
+namespace Paxi.Actors.Links;
 
 /// <summary>Counts the bytes of serialized envelopes. Thread-safe.</summary>
 internal class ByteCount

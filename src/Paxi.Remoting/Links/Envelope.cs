@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Messages;
 
 namespace Paxi.Actors.Links;
 

@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Messages;
+namespace Paxi.Actors.Links;
 
 /// <summary>
 /// Counts the bytes of one link: those that were serialized, and those still queued in this process. Akka.Remote

@@ -1,7 +1,7 @@
 using System.Collections;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Remoting.Messages;
+namespace Paxi.Actors.Links;
 
 /// <summary>
 /// The messages queued for a peer, which leave as one envelope. It reports the envelope's progress to the link's byte

@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Messages;
+namespace Paxi.Actors.Links;
 
 /// <summary>
 /// How many bytes a connection has not written to its socket yet. It is 0 once the connection closes.

@@ -5,17 +5,10 @@ using Akka.Event;
 using Akka.Remote;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Remoting;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Messages;
-using Paxi.Remoting.Transport;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
+using Paxi.Actors.Links;
+using Envelope = Paxi.Actors.Links.Envelope;
 
-namespace Paxi.Actors.Links;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Sends messages to replicas over Akka.Remote. Peers are addressed by path, without the UID of an incarnation. A

@@ -9,15 +9,9 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Scheduling;
 using Paxi.Actors.Security;
-using Paxi.Core.Status;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
 
 namespace Paxi.Actors.Remoting;
 

@@ -7,12 +7,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
-using Paxi.Remoting.Scheduling;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Scheduling;
 
 namespace Paxi.Actors.Remoting;
 

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
-using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors.Scheduling;
 

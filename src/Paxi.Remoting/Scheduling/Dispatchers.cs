@@ -1,11 +1,11 @@
-namespace Paxi.Actors.Replicas;
+namespace Paxi.Actors.Scheduling;
 
 /// <summary>The dispatchers that the reference configuration defines.</summary>
 internal static class Dispatchers
 {
     /// <summary>
     /// Runs links, replica and roles, one at a time, so that a hop between them costs no wake-up
-    /// (<see cref="Scheduling.RoleDispatcher"/>).
+    /// (<see cref="RoleDispatcher"/>).
     /// </summary>
     public const string Roles = "paxi.dispatcher";
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Remoting.Scheduling;
+namespace Paxi.Actors.Scheduling;
 
 /// <summary>A scheduler whose time is simulated, and so takes the place of the <see cref="MachineClock"/>.</summary>
 internal interface IVirtualScheduler : IScheduler;

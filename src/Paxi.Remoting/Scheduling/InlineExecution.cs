@@ -1,6 +1,6 @@
 using Akka.Dispatch;
 
-namespace Paxi.Remoting.Scheduling;
+namespace Paxi.Actors.Scheduling;
 
 /// <summary>
 /// Runs work inline on the calling thread to avoid a context switch (a trampoline). The caller is a thread that has

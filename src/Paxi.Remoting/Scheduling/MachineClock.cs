@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace Paxi.Remoting.Scheduling;
+namespace Paxi.Actors.Scheduling;
 
 /// <summary>
 /// A monotonic clock that keeps running while the machine is suspended, so that a process which slept through the end

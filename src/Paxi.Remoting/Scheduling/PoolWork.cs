@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace Paxi.Remoting.Scheduling;
+namespace Paxi.Actors.Scheduling;
 
 /// <summary>
 /// Queues the short, non-blocking work of clients and remoting to the thread pool. While a caller is blocked on that

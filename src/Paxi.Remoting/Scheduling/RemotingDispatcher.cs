@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Akka.Dispatch;
-using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors.Scheduling;
 

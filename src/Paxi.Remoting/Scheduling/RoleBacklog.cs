@@ -1,7 +1,7 @@
 using System.Numerics;
 using Akka.Actor;
 
-namespace Paxi.Remoting.Scheduling;
+namespace Paxi.Actors.Scheduling;
 
 /// <summary>
 /// The estimated bytes in the mailboxes of an actor system's roles. While it exceeds the limit, the sockets are not

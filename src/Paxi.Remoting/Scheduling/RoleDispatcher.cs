@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Akka.Configuration;
 using Akka.Dispatch;
-using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors.Scheduling;
 

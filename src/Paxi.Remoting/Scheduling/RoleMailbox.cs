@@ -4,7 +4,6 @@ using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Scheduling;
 
 namespace Paxi.Actors.Scheduling;
 

@@ -1,5 +1,3 @@
-using Paxi.Remoting.Scheduling;
-
 namespace Paxi.Actors.Scheduling;
 
 /// <summary>

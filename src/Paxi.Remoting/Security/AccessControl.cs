@@ -2,9 +2,8 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor.Setup;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Security;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>
 /// The access rules that are in effect on all ports of a replica. It reloads them, and ends the connections and calls

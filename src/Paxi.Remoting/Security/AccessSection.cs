@@ -3,11 +3,9 @@ using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Security;
-using Paxi.Remoting.Text;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 // The name of a user has up to 64 letters, digits and the characters .@-_
 

@@ -1,9 +1,8 @@
 using System.Text;
 using System.Text.Json;
-using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>A request of the <c>paxi</c> command to an embedded replica. The numbers go on the wire.</summary>
 internal enum AdminOperation : byte

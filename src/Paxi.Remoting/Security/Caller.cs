@@ -1,5 +1,3 @@
-using Paxi.Remoting.Security;
-
 namespace Paxi.Actors.Security;
 
 /// <summary>The identity and permissions of a caller. <see cref="RefusalText"/> has the error messages.</summary>

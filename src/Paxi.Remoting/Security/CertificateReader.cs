@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Paxi.Actors.Configuration;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>Reads certificates and keys from the bytes of PEM and PKCS#12 files.</summary>
 internal static class CertificateReader

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>Keeps an open replica (one without users) out of a cluster with access control. Thread-safe.</summary>
 /// <remarks>

@@ -1,9 +1,7 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>The permissions that a caller lacks.</summary>
 /// <param name="Range">The keys for which it lacks them; null if they do not depend on keys.</param>

@@ -3,9 +3,8 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>Decodes a client's command for <see cref="CommandAccess"/>, with the readers that the store uses.</summary>
 internal static class CommandDecoder

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>A caller's token or certificate names, kept to identify it again when the rules change.</summary>
 /// <param name="Token">Null or empty for none. It takes precedence over the certificate.</param>

@@ -1,8 +1,6 @@
-using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>An entry of <c>paxi.access.users.NAME.keys</c>.</summary>
 /// <param name="Rights">Read, write or both.</param>

@@ -1,11 +1,9 @@
 using System.Globalization;
 using Akka.Configuration.Hocon;
-using Paxi.Actors.Security;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Remoting.Text;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>
 /// Reads and writes <c>paxi.access.users.NAME.keys</c>. It rejects what may be a mistake that widens access, such as an

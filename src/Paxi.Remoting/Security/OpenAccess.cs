@@ -1,6 +1,6 @@
-using Paxi.Actors.Security;
+using Paxi.Actors.Remoting;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>
 /// Who may call a replica that has no users, on any of its ports. Callers on its own machine have every permission.

@@ -1,7 +1,6 @@
-using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>The error messages that name the permission which a <see cref="Caller"/> lacks, and the remedy.</summary>
 internal static class RefusalText

@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>
 /// Records which peers have users, and decides whether a replica with users works with one that has none. It does so

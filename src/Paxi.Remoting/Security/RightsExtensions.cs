@@ -1,6 +1,4 @@
-using Paxi.Actors.Security;
-
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>Set operations on permissions.</summary>
 internal static class RightsExtensions

@@ -1,7 +1,6 @@
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Security;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>A file with a token or password, or with two of them during a rotation.</summary>
 /// <param name="Lines">The one or two lines that are not blank.</param>

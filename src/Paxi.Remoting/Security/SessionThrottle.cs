@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>
 /// Limits how fast one user can try session IDs. A session belongs to whoever knows its ID, which has at least 40

@@ -2,9 +2,8 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Security;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>
 /// The parsed content of the <see cref="TlsFiles"/> at one time. It is never disposed of, because connections may still

@@ -1,8 +1,8 @@
 using Akka.Configuration;
-using Paxi.Remoting.Text;
+using Paxi.Actors.Configuration;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Remoting.Security;
+namespace Paxi.Actors.Security;
 
 /// <summary>
 /// The section <c>paxi.tls</c>, with null for unset values. It is not a record, because a record would print the

@@ -6,7 +6,6 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Security;
 

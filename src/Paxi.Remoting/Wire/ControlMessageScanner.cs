@@ -1,7 +1,6 @@
 using System.Text;
-using Paxi.Actors.Wire;
 
-namespace Paxi.Remoting.Serialization;
+namespace Paxi.Actors.Wire;
 
 /// <summary>
 /// Validates Hyperion's bytes against the shapes of the allowed types, without creating any object. Hyperion trusts

@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Reflection;
 
-namespace Paxi.Remoting.Serialization;
+namespace Paxi.Actors.Wire;
 
 /// <summary>
 /// The allowlist of types that Hyperion may serialize: the control-plane messages and the types of their fields. Each

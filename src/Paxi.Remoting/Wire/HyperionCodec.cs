@@ -5,9 +5,8 @@ using System.Text.RegularExpressions;
 using Hyperion;
 using Hyperion.SerializerFactories;
 using Hyperion.ValueSerializers;
-using Paxi.Actors.Wire;
 
-namespace Paxi.Remoting.Serialization;
+namespace Paxi.Actors.Wire;
 
 /// <summary>
 /// Hyperion restricted to an allowlist of types. Incoming bytes are first validated by

@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Serialization;
+namespace Paxi.Actors.Wire;
 
 /// <summary>The primitive types of the Hyperion serializer, with their manifest bytes and encoded sizes.</summary>
 internal static class HyperionPrimitive

@@ -1,7 +1,6 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
-using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

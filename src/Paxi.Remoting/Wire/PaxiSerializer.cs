@@ -2,8 +2,7 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
 using Paxi.Actors.Clients;
-using Paxi.Core.Requests;
-using Paxi.Remoting.Serialization;
+using Paxi.Actors.Commands;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.Actors.Wire;

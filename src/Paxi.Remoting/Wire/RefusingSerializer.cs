@@ -2,7 +2,6 @@ using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
-using Paxi.Remoting.Serialization;
 
 namespace Paxi.Actors.Wire;
 

@@ -1,7 +1,6 @@
 using Akka.Actor.Setup;
-using Paxi.Actors;
 
-namespace Paxi.Remoting.Serialization;
+namespace Paxi.Actors.Wire;
 
 /// <summary>
 /// Gives an actor system the ID and codec of its replica before that starts. Peers send as soon as the system listens,

@@ -1,8 +1,7 @@
 using Akka.Actor;
-using Paxi.Actors.Wire;
 using Envelope = Paxi.Actors.Links.Envelope;
 
-namespace Paxi.Remoting.Serialization;
+namespace Paxi.Actors.Wire;
 
 /// <summary>The state that the serializers of one actor system share. Thread-safe.</summary>
 internal sealed class WireState : IExtension

@@ -1,6 +1,6 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Checks;

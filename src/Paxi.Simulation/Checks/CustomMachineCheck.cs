@@ -2,9 +2,8 @@ using System.Buffers;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
-using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Checks;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Checks a custom state machine against a reference instance, which executes each command when it first takes effect

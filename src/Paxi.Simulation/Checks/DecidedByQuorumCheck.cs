@@ -1,6 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
-using Paxi.Simulation.Checks;
 
 namespace Paxi.TestKit.Checks;
 

@@ -1,6 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Core.Requests;
 
 namespace Paxi.TestKit.Checks;
 

@@ -2,9 +2,7 @@ using System.Buffers;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
-using Paxi.Simulation.Checks;
 
 namespace Paxi.TestKit.Checks;
 

@@ -1,7 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 
-namespace Paxi.Simulation.Checks;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>Tracks the fast ballots, in which acceptors may vote for different commands (Fast Paxos, 2006).</summary>
 internal sealed class FastBallots

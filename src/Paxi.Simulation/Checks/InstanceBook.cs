@@ -2,7 +2,6 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Requests;
 
 namespace Paxi.TestKit.Checks;
 

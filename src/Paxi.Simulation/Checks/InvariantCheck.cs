@@ -2,10 +2,9 @@ using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.TestKit.Checks;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Checks;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>Checks a <see cref="ReplicaInvariant"/> whenever a replica reports a state of its type.</summary>
 internal sealed class InvariantCheck(ReplicaInvariant invariant) : Check

@@ -1,7 +1,6 @@
 using Paxi.Actors;
-using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Checks;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Checks, for protocols that move objects between logs, that each write sees all earlier writes of its object. This

@@ -1,8 +1,7 @@
 using System.Buffers;
 using Paxi.Actors.StateMachines;
-using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Checks;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// An <see cref="ObservedStateMachine"/> for a state machine that writes and restores its snapshots in parts.

@@ -1,11 +1,9 @@
 using System.Buffers;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Checks;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Wraps a replica's state machine and reports to the ledger what takes effect. Its snapshots start with a digest of

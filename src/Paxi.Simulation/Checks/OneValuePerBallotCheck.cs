@@ -1,5 +1,4 @@
 using Paxi.Actors;
-using Paxi.Simulation.Checks;
 
 namespace Paxi.TestKit.Checks;
 

@@ -1,7 +1,6 @@
 using Paxi.Actors.Commands;
-using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Checks;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// The dry runs of transactions whose slots have only their changes. No replica executes those commands again, so the

@@ -3,7 +3,7 @@ using Paxi.Actors.Replicas;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.CommandLine;
+namespace Paxi.TestKit.CommandLine;
 
 /// <summary>
 /// Implements <c>--film FILE</c>: reruns the first failed seed, or else the first seed, and writes an animated replay.

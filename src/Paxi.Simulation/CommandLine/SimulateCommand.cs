@@ -1,11 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.CommandLine;
-using Paxi.Simulation.Runs;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.TestKit.CommandLine;
 
 /// <summary>Implements <c>paxi simulate</c>: runs many seeds, one world per core, and reports the results.</summary>
 internal static class SimulateCommand

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.TestKit.CommandLine;
 
 /// <summary>The options of <c>paxi simulate</c>.</summary>
 internal sealed record SimulateOptions

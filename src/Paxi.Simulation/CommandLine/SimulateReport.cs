@@ -4,13 +4,12 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Paxi.Actors.Replicas;
-using Paxi.Shared;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.CommandLine;
+namespace Paxi.TestKit.CommandLine;
 
 /// <summary>Writes the results of a simulation as text and as JSON.</summary>
 internal sealed class SimulateReport(SimulateOptions options, SimulateTally tally, TimeSpan wall)

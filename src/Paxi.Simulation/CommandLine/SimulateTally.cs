@@ -3,7 +3,7 @@ using Paxi.TestKit.Histories;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.CommandLine;
+namespace Paxi.TestKit.CommandLine;
 
 /// <summary>
 /// The totals over all seeds. It is thread-safe, and its results do not depend on the threads' timing.

@@ -4,7 +4,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.CommandLine;
+namespace Paxi.TestKit.CommandLine;
 
 /// <summary>Implements <c>--steps DIR</c>: writes each run's steps to <c>ALGORITHM-SEED.jsonl</c>.</summary>
 internal static class StepFiles

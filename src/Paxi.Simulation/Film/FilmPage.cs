@@ -1,8 +1,5 @@
 using System.Globalization;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Film;
-using Paxi.Simulation.Recording;
-using Paxi.Simulation.Transcripts;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.Transcripts;
@@ -146,7 +143,7 @@ public sealed class FilmPage
     private static string Resource(string name)
     {
         using var reader = new StreamReader(
-            typeof(FilmPage).Assembly.GetManifestResourceStream($"Paxi.Simulation.Film.{name}")!);
+            typeof(FilmPage).Assembly.GetManifestResourceStream($"Paxi.TestKit.Film.{name}")!);
         return reader.ReadToEnd();
     }
 }

@@ -1,10 +1,8 @@
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.Recording;
-using Paxi.Simulation.Transcripts;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Transcripts;
 
-namespace Paxi.Simulation.Film;
+namespace Paxi.TestKit.Film;
 
 /// <summary>
 /// Finds the heartbeats and other periodic messages in a film. It observes the protocol instead of relying on names or

@@ -1,5 +1,3 @@
-using Paxi.Simulation.Histories;
-
 namespace Paxi.TestKit.Histories;
 
 /// <summary>

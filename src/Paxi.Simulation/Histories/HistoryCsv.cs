@@ -3,9 +3,8 @@ using System.Text;
 using System.Text.RegularExpressions;
 using CsvHelper;
 using Paxi.Actors.Configuration;
-using Paxi.TestKit.Histories;
 
-namespace Paxi.Simulation.Histories;
+namespace Paxi.TestKit.Histories;
 
 /// <summary>
 /// Reads the history format of the Go framework Paxi. A line with an input is a set, and any other is a get. An empty

@@ -4,8 +4,6 @@ using System.Text.Json;
 using CsvHelper;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
-using Paxi.Remoting.Text;
-using Paxi.Simulation.Histories;
 
 namespace Paxi.TestKit.Histories;
 

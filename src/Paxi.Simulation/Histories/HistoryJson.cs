@@ -1,9 +1,8 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Paxi.TestKit.Histories;
 
-namespace Paxi.Simulation.Histories;
+namespace Paxi.TestKit.Histories;
 
 /// <summary>Reads and writes an operation as a JSON object. A missing field counts as null.</summary>
 internal sealed class HistoryJson

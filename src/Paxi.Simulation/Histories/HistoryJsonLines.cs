@@ -2,9 +2,8 @@ using System.Text;
 using System.Text.RegularExpressions;
 using CsvHelper;
 using Paxi.Actors.Configuration;
-using Paxi.TestKit.Histories;
 
-namespace Paxi.Simulation.Histories;
+namespace Paxi.TestKit.Histories;
 
 /// <summary>Reads a history with one JSON object per line. Blank lines and comment lines are skipped.</summary>
 internal static partial class HistoryJsonLines

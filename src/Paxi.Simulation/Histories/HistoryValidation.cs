@@ -1,6 +1,4 @@
-using Paxi.TestKit.Histories;
-
-namespace Paxi.Simulation.Histories;
+namespace Paxi.TestKit.Histories;
 
 /// <summary>The rules of a well-formed history, for single operations and for the sequence of each client.</summary>
 internal static class HistoryValidation

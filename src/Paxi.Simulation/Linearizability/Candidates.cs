@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Chooses the open operations that <see cref="Search"/> tries next when it reaches the return of one that is not

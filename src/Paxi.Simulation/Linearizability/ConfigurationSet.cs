@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// The configurations that <see cref="Search"/> has visited. A configuration is a position in the events, a state, and

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Journal;
-using Paxi.Simulation.Linearizability;
 using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Linearizability;

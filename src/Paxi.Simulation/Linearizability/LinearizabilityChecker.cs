@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Paxi.Simulation.Linearizability;
 using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Linearizability;

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Paxi.TestKit.Histories;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>The operations on one key, or on the keys that transactions join, in the order of the history.</summary>
 internal sealed class Partition

@@ -1,7 +1,6 @@
 using Paxi.TestKit.Histories;
-using Paxi.TestKit.Linearizability;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Decides one partition in two passes. Most partitions need only the first, so the hard ones cannot use up their

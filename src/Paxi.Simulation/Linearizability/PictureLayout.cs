@@ -1,8 +1,7 @@
 using System.Globalization;
 using Paxi.TestKit.Histories;
-using Paxi.TestKit.Linearizability;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>What kind of bar an operation gets.</summary>
 internal enum PictureRole

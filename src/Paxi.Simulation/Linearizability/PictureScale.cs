@@ -1,4 +1,4 @@
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Maps time to pixels in the picture of a violation. The scale is linear between consecutive events, and each such

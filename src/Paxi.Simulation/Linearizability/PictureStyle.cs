@@ -1,4 +1,4 @@
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// The style sheet of <c>HtmlPicture</c>. Kinds of operation differ in both colour and label, and the impossible

@@ -1,8 +1,7 @@
 using System.Globalization;
 using Paxi.TestKit.Histories;
-using Paxi.TestKit.Linearizability;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>Draws the timeline of a linearizability violation as SVG. The style sheet sets the colours.</summary>
 internal static class PictureSvg

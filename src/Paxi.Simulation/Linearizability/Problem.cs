@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Paxi.TestKit.Histories;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// The input of <see cref="Search"/>: one partition's operations, compiled to steps and sorted by start, and the

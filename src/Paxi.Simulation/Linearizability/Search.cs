@@ -1,7 +1,6 @@
 using System.Numerics;
-using Paxi.TestKit.Linearizability;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Searches for a linearization of a partition. The method is Wing and Gong's depth-first search over the operations

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// One partition's share of the limits of a linearizability check, so that a hard partition cannot starve the others.

@@ -1,7 +1,6 @@
 using Paxi.TestKit.Histories;
-using Paxi.TestKit.Linearizability;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Shrinks a non-linearizable ("impossible") partition to a short counterexample. Its two reductions cannot create a

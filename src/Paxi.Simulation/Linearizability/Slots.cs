@@ -1,4 +1,4 @@
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Assigns each operation a bit in the set of open operations of <see cref="Search"/>. A completed operation frees its

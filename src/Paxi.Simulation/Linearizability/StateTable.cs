@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Interns the multi-key states of a linearizability search: equal states have equal numbers, and a state that differs

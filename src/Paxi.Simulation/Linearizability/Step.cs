@@ -1,4 +1,4 @@
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>The precondition of a <see cref="Step"/> on the current value of its key.</summary>
 internal enum Requirement : byte

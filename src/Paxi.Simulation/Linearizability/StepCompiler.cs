@@ -1,6 +1,6 @@
 using Paxi.TestKit.Histories;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Compiles a partition's operations to <see cref="Step"/>s for the linearizability search. A returned value becomes a

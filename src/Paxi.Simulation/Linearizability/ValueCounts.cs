@@ -1,4 +1,4 @@
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Prunes the linearizability search. For each value, it counts the remaining operations that require it, may observe

@@ -1,6 +1,6 @@
 using Paxi.TestKit.Histories;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Checks a time window of a single-key partition without the operations before it. If the window is impossible for

@@ -1,7 +1,6 @@
 using Paxi.TestKit.Histories;
-using Paxi.TestKit.Linearizability;
 
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Looks for a linearizability violation in short time windows (<see cref="Window"/>) of a long partition. A wrong

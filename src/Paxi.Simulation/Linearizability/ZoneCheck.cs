@@ -1,4 +1,4 @@
-namespace Paxi.Simulation.Linearizability;
+namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
 /// Decides the partitions in which every observed value has exactly one writer, and which only read and write blindly,

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
-using Paxi.Simulation.Ports;
 
-namespace Paxi.TestKit;
+namespace Paxi.TestKit.Ports;
 
 /// <summary>Finds unused TCP ports on the loopback interface.</summary>
 internal static class FreePorts

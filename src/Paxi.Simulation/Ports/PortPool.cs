@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Paxi.Simulation.Ports;
+namespace Paxi.TestKit.Ports;
 
 /// <summary>
 /// Hands out TCP ports from blocks that no other pool on this machine uses. A port is unbound until its server starts,

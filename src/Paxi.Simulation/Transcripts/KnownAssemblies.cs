@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Akka.Actor;
 
-namespace Paxi.Simulation.Transcripts;
+namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
 /// Distinguishes the assemblies of Paxi, Akka.NET and .NET from those of a protocol's author. A prefix cannot do that,

@@ -6,11 +6,11 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Envelope = Paxi.Actors.Links.Envelope;
 
-namespace Paxi.Simulation.Transcripts;
+namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
 /// Formats messages for transcripts: the type, then the fields in order. A batch is shown as its commands.

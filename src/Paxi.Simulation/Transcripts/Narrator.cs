@@ -6,7 +6,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Transcripts;
+namespace Paxi.TestKit.Transcripts;
 
 /// <summary>Describes the replicas' steps for a transcript. It is a check only to observe those steps.</summary>
 internal sealed class Narrator : Check

@@ -2,7 +2,6 @@ using System.Text;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Transcripts;
 
 namespace Paxi.TestKit.Transcripts;
 

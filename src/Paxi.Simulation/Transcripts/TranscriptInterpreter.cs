@@ -2,14 +2,13 @@ using System.Globalization;
 using System.Text;
 using Akka.Configuration;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Remoting.Configuration;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Envelope = Paxi.Actors.Links.Envelope;
 
-namespace Paxi.Simulation.Transcripts;
+namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
 /// Runs a transcript, which is a scripted scenario. Messages between replicas wait on their links until the script

@@ -2,7 +2,7 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
-namespace Paxi.Simulation.Transcripts;
+namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
 /// A client request in a transcript: <c>put k v</c>, <c>get k</c>, <c>delete k</c>, <c>cas k expected|absent new</c>,

@@ -1,6 +1,6 @@
 using Paxi.Actors.Journal;
 
-namespace Paxi.Simulation.World;
+namespace Paxi.TestKit.World;
 
 /// <summary>
 /// One table of a simulated disk: an array of key-value pairs, sorted by key. Appending and deleting a range, the usual

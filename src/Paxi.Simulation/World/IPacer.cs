@@ -1,4 +1,4 @@
-namespace Paxi.Simulation.World;
+namespace Paxi.TestKit.World;
 
 /// <summary>Connects a world to real timers and other threads. In a world without one, they fail the run.</summary>
 internal interface IPacer

@@ -1,5 +1,3 @@
-using Paxi.Simulation.World;
-
 namespace Paxi.TestKit.World;
 
 /// <summary>

@@ -1,8 +1,7 @@
 using Akka.Actor;
 using Akka.Dispatch;
-using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.World;
+namespace Paxi.TestKit.World;
 
 /// <summary>One copy of a message on its way over a link.</summary>
 internal sealed class NetworkDelivery(

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
 

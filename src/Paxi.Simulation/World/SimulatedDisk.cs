@@ -1,6 +1,5 @@
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
 

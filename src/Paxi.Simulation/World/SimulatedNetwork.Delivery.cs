@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Replicas;
-using Paxi.Remoting.Messages;
-using Paxi.Simulation.World;
+using Paxi.Actors.Gateway;
+using Paxi.Actors.Links;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.TestKit.World;

@@ -2,7 +2,6 @@ using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Wire;
-using Paxi.Simulation.World;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.TestKit.World;

@@ -3,7 +3,6 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.World;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.TestKit.World;

@@ -3,8 +3,7 @@ using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
 using Akka.Pattern;
-using Paxi.Remoting.Scheduling;
-using Paxi.Simulation.World;
+using Paxi.Actors.Scheduling;
 
 namespace Paxi.TestKit.World;
 

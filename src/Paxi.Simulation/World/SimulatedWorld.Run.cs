@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Dispatch;
-using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
 

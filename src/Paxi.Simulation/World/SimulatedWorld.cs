@@ -4,7 +4,6 @@ using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.World;
 
 namespace Paxi.TestKit.World;
 

@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.World;
+namespace Paxi.TestKit.World;
 
 /// <summary>
 /// What happens when a timer fires. <see cref="Target"/> is an <see cref="ICanTell"/> that is told

@@ -1,8 +1,6 @@
 using Paxi.Actors.Links;
-using Paxi.Remoting.Messages;
-using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.World;
+namespace Paxi.TestKit.World;
 
 /// <summary>
 /// Limits what one process of a replica sends to its peers to <see cref="NetworkOptions.Bandwidth"/>. As with TCP, each

@@ -1,8 +1,7 @@
 using Akka.Dispatch;
 using Paxi.Actors.Replicas;
-using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.World;
+namespace Paxi.TestKit.World;
 
 /// <summary>A work item of the simulator that is ready to run, usually a mailbox with messages.</summary>
 internal readonly record struct ReadyWork(IRunnable Work, SimulatedSystem? Owner);

@@ -1,8 +1,7 @@
 using System.Text;
 using Akka.Configuration;
-using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.World;
+namespace Paxi.TestKit.World;
 
 /// <summary>The HOCON that puts an actor system into a simulated world.</summary>
 internal static class WorldConfiguration

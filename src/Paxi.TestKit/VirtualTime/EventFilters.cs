@@ -4,7 +4,7 @@ using Akka.Dispatch.SysMsg;
 using Akka.Event;
 using Akka.TestKit;
 using Akka.TestKit.TestEvent;
-using Paxi.Simulation.Cluster;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.VirtualTime;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Paxi.Simulation.World;
+using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.VirtualTime;
 

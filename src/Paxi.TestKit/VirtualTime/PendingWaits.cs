@@ -1,6 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Akka.Actor;
-using Paxi.Simulation.Cluster;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.VirtualTime;

@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Core.Requests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

@@ -1,6 +1,5 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

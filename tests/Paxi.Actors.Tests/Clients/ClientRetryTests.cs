@@ -2,7 +2,6 @@ using System.Diagnostics.Metrics;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Core.Requests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

@@ -1,8 +1,8 @@
 using CsCheck;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
-using Paxi.Client.Api;
 using Paxi.Tests;
 using Xunit;
 

@@ -9,11 +9,8 @@ using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Tests.Remoting;
 using Paxi.Actors.Tests.Security;
-using Paxi.Client.Members;
 using Paxi.Protocols;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
 using Paxi.Protocols;
 using Paxi.TestKit;
 using Xunit;

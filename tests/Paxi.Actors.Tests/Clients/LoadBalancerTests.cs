@@ -5,7 +5,7 @@ using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Tests.Remoting;
 using Paxi.Actors.Tests.Security;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

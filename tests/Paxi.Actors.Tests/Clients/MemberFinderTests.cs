@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Client.Members;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Remoting;
 using Paxi.Tests;
 using Xunit;
 

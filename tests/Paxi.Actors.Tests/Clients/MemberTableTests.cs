@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
-using Paxi.Client.Members;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

@@ -1,5 +1,5 @@
 using System.Security.Authentication;
-using Paxi.Client.Api;
+using Paxi.Actors.Clients;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

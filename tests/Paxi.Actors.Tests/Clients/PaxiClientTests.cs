@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Client.Sessions;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

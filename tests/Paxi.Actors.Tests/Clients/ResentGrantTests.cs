@@ -1,8 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

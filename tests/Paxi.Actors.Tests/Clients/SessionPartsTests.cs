@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
-using Paxi.Client.Sessions;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Clients;

@@ -3,8 +3,8 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Client.Sessions;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Commands;

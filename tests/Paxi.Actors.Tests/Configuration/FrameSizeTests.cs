@@ -3,8 +3,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Links;
-using Paxi.Remoting.Configuration;
+using Paxi.Actors.Remoting;
 using Xunit;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 

@@ -1,5 +1,5 @@
 using Paxi.Actors.Journal;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Configuration;

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using CsCheck;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Configuration;
 using Paxi.Tests;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Configuration;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Configuration;

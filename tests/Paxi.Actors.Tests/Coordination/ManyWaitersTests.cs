@@ -1,3 +1,4 @@
+using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Xunit;
 

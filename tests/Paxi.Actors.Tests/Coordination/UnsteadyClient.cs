@@ -5,10 +5,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Client.Api;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Tests;
 using Xunit;
 

@@ -2,10 +2,6 @@ using System.Runtime.InteropServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.Api;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Coordination;

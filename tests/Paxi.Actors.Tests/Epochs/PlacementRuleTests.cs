@@ -9,7 +9,6 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Configuration;
 using Paxi.Tests;
 using Xunit;
 

@@ -5,9 +5,9 @@ using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Tests.Coordination;
 using Paxi.Actors.Tests.Security;
-using Paxi.Client.Hosting;
 using Paxi.Protocols;
 using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

@@ -17,7 +17,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 

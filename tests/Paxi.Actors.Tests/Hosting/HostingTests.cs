@@ -11,7 +11,7 @@ using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Tests.Clients;
 using Paxi.Protocols;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 

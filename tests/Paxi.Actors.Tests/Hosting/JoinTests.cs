@@ -1,14 +1,13 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Membership;
 using Paxi.Protocols;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Text;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

@@ -19,6 +19,7 @@ using Paxi.Actors.Tests.Clients;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
 using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

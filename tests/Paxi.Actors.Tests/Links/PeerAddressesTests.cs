@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Stamps;
-using Paxi.Remoting.Transport.Connections;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Links;

@@ -6,10 +6,10 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Tests.Remoting;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Messages;
 using Xunit;
 using Envelope = Paxi.Actors.Links.Envelope;
 

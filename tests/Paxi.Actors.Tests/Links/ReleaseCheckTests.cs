@@ -4,12 +4,13 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.TestKit;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Discovery;
 using Xunit;
 using Envelope = Paxi.Actors.Links.Envelope;
 

@@ -4,10 +4,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Gateway;
 using Paxi.Actors.Links;
-using Paxi.Actors.Replicas;
-using Paxi.Client.Sessions;
-using Paxi.Core.Requests;
-using Paxi.Remoting.Messages;
 using Paxi.Tests;
 using Xunit;
 

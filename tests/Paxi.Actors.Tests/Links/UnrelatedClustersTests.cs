@@ -2,6 +2,7 @@ using Akka.Actor;
 using CsCheck;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Stamps;
 using Paxi.Tests;
 using Xunit;

@@ -1,4 +1,4 @@
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Replicas;
 using Xunit;
 using static Paxi.Actors.Tests.Logs.TestLearner;

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Scheduling;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

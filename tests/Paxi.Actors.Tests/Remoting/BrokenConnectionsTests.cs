@@ -5,8 +5,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
 using Paxi.Actors.Hosting;
-using Paxi.Actors.Links;
-using Paxi.Remoting.Transport.Framing;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

@@ -1,5 +1,5 @@
 using System.Net;
-using Paxi.Remoting.Transport.Admission;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

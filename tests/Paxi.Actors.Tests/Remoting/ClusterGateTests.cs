@@ -4,12 +4,11 @@ using Akka.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Connections;
 using Xunit;
 using Envelope = Paxi.Actors.Links.Envelope;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

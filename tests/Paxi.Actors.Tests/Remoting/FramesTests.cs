@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Paxi.Remoting.Transport.Framing;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

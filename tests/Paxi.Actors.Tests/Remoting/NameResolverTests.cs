@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

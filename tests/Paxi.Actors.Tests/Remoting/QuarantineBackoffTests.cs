@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

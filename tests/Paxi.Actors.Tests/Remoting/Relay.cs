@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.Actors.Tests.Remoting;
 

@@ -3,11 +3,8 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
 using Paxi.Tests;
 using Xunit;
 

@@ -5,7 +5,6 @@ using Akka.Configuration;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Paxi.Actors.Remoting;
-using Paxi.Remoting.Transport.Framing;
 using Paxi.Tests;
 using Xunit;
 

@@ -6,10 +6,9 @@ using Akka.Remote;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Store;
 using Paxi.Actors.Tests.Security;
-using Paxi.Remoting.Transport.Connections;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Remoting;

@@ -3,7 +3,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Gateway;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Requests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Replicas;

@@ -1,10 +1,6 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Execution;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

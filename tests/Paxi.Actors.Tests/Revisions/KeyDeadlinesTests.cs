@@ -1,8 +1,6 @@
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.Store;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

@@ -3,9 +3,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Index;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

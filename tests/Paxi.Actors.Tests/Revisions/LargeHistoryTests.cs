@@ -2,8 +2,6 @@ using System.Runtime.CompilerServices;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
 using Xunit;
 using static Paxi.Actors.Tests.Revisions.Stores;
 

@@ -1,9 +1,6 @@
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Leases;
-using Paxi.KeyValue.Mvcc;
 using Xunit;
 using static Paxi.Actors.Tests.Revisions.Stores;
 

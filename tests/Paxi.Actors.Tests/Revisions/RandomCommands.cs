@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Tests.Revisions;
 

@@ -1,6 +1,5 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Mvcc;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

@@ -2,7 +2,6 @@ using CsCheck;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 using Paxi.Tests;
 using Xunit;
 

@@ -2,8 +2,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Keys = System.Collections.Immutable.ImmutableSortedDictionary<string, Paxi.Actors.Tests.Revisions.RevisionsModel.Held>;
 
 namespace Paxi.Actors.Tests.Revisions;

@@ -3,7 +3,6 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Tests.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 using Xunit;
 using static Paxi.Actors.Tests.Revisions.Stores;
 

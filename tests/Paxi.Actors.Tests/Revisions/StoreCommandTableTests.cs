@@ -3,7 +3,6 @@ using Paxi.Actors.Gateway;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

@@ -4,12 +4,9 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;

@@ -1,4 +1,4 @@
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Roles;

@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Paxi.Remoting.Scheduling;
+using Paxi.Actors.Scheduling;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Scheduling;

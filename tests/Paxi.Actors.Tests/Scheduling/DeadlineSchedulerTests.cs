@@ -5,7 +5,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Paxi.Actors.Scheduling;
-using Paxi.Remoting.Scheduling;
 using Paxi.Tests;
 using Xunit;
 

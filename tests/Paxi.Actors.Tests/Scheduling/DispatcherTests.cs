@@ -3,8 +3,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Scheduling;
-using Paxi.Client.Sessions;
-using Paxi.Remoting.Scheduling;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Scheduling;

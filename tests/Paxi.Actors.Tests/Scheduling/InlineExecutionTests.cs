@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Paxi.Remoting.Scheduling;
+using Paxi.Actors.Scheduling;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Scheduling;

@@ -1,4 +1,4 @@
-using Paxi.Remoting.Scheduling;
+using Paxi.Actors.Scheduling;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Scheduling;

@@ -3,8 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Security;
 using Xunit;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 

@@ -1,4 +1,4 @@
-using Paxi.Remoting.Transport.Admission;
+using Paxi.Actors.Remoting;
 using Paxi.Tests;
 using Xunit;
 

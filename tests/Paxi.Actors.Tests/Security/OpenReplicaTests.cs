@@ -1,14 +1,12 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
-using Paxi.TestKit;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Security;

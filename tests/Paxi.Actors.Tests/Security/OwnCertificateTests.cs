@@ -138,7 +138,7 @@ public sealed class OwnCertificateTests : IDisposable
               reader { certificate = reader, may = [read] }
             }
             """;
-        int[] ports = [.. TestKit.FreePorts.Take(2)];
+        int[] ports = [.. Paxi.TestKit.Ports.FreePorts.Take(2)];
         await using var first = new SecureNode(_authority.Issue("replica"), Rules, ports).WithReplica();
         await using var second = new SecureNode(_authority.Issue(name), Rules, ports, index: 1).WithReplica();
 

@@ -2,7 +2,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Security;

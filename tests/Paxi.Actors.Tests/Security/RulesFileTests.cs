@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Security;

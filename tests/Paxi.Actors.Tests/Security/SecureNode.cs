@@ -9,12 +9,10 @@ using Google.Protobuf;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 
 namespace Paxi.Actors.Tests.Security;

@@ -1,7 +1,5 @@
 using System.Net;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Security;

@@ -13,8 +13,7 @@ using Paxi.Actors.Hosting;
 using Paxi.Actors.Security;
 using Paxi.Actors.Tests.Hosting;
 using Paxi.Protocols;
-using Paxi.Remoting.Configuration;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 

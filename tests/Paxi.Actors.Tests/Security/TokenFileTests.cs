@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Security;

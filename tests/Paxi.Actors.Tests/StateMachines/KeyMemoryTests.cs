@@ -1,5 +1,5 @@
 using System.Buffers;
-using Paxi.KeyValue.Index;
+using Paxi.Actors.StateMachines;
 using Xunit;
 
 namespace Paxi.Actors.Tests.StateMachines;

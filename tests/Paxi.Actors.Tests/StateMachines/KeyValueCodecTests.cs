@@ -1,6 +1,7 @@
 using System.Buffers;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Xunit;
 

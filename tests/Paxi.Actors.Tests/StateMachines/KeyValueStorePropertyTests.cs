@@ -3,6 +3,7 @@ using System.Text;
 using CsCheck;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Tests;
 using Xunit;
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Tests;
 using Xunit;

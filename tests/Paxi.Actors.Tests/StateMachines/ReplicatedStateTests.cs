@@ -2,6 +2,7 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Xunit;
 using static Paxi.Actors.Tests.StateMachines.Batches;
 

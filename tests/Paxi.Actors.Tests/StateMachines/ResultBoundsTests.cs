@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Xunit;
 using static Paxi.Actors.Tests.StateMachines.Batches;
 

@@ -1,4 +1,4 @@
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Commands;
 using Xunit;
 
 namespace Paxi.Actors.Tests.StateMachines;

@@ -6,7 +6,6 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Serialization;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Wire;

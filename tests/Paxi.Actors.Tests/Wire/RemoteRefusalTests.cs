@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Links;
 using Paxi.Actors.Wire;
 using Xunit;
@@ -156,7 +157,7 @@ public sealed class RemoteRefusalTests
         await Cluster.Get(first.System).JoinAsync(first.Address, limit.Token);
         await Cluster.Get(second.System).JoinAsync(first.Address, limit.Token);
         first.System.ActorOf(Props.Create<Echo>(), "echo");
-        var envelope = new Envelope(WireSamples.One, 7, [new Paxi.Actors.Replicas.ForwardRefusal(Proper)]);
+        var envelope = new Envelope(WireSamples.One, 7, [new ForwardRefusal(Proper)]);
         var answer = await second.At(first.Address, "echo").Ask<Envelope>(envelope, Patience);
         Assert.Equal(WireSamples.Text(envelope), WireSamples.Text(answer));
         await Cluster.Get(second.System).LeaveAsync(limit.Token);

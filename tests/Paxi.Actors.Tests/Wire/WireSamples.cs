@@ -4,13 +4,12 @@ using Akka.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Gateway;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.Requests;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.Actors.Tests.Wire;

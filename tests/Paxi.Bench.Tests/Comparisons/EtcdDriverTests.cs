@@ -1,5 +1,5 @@
 using Paxi.Bench.Comparisons;
-using Paxi.Bench.Loads;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Versus;
 using Paxi.Bench.Workloads;
 using Xunit;

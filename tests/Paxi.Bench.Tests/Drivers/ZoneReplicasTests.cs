@@ -1,7 +1,7 @@
 using System.Net;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Drivers;
-using Paxi.Bench.Loads;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Workloads;
 using Xunit;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Paxi.Node.Cli.Shell;
+using Paxi.Node.Cli;
 using Paxi.Node.Common;
 
 namespace Paxi.Bench.Tests.Manual;

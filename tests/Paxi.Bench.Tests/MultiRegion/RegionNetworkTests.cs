@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using Paxi.Bench.MultiRegion;
 using Paxi.Bench.Versus;
 using Paxi.Node.Configuration;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

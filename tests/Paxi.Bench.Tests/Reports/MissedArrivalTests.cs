@@ -1,5 +1,6 @@
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
+using Paxi.Bench.Results;
 using Paxi.Bench.Runs;
 using Xunit;
 

@@ -1,8 +1,7 @@
 using System.Xml.Linq;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
-using Paxi.Bench.Reports.Charts;
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 using Xunit;
 
 namespace Paxi.Bench.Tests.Reports;

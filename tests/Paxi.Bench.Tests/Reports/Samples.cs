@@ -1,6 +1,6 @@
 using HdrHistogram;
 using Paxi.Bench.Measurement;
-using Paxi.Bench.Runs;
+using Paxi.Bench.Results;
 
 namespace Paxi.Bench.Tests.Reports;
 

@@ -1,7 +1,6 @@
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Model;
 using Paxi.Bench.Reports;
-using Paxi.Bench.Reports.Charts;
 using Xunit;
 
 namespace Paxi.Bench.Tests.Reports;

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Paxi.Bench.Cli;
 using Paxi.Bench.Loads;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Workloads;

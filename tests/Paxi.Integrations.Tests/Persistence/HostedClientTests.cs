@@ -7,7 +7,7 @@ using Paxi.Actors.Hosting;
 using Paxi.Coordination;
 using Paxi.Persistence;
 using Paxi.Protocols;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Integrations.Tests.Persistence;

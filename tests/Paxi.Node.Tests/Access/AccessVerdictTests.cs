@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Paxi.Actors.Configuration;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Configuration;
 using Xunit;
 
 namespace Paxi.Node.Tests.Access;

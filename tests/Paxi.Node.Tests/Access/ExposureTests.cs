@@ -1,8 +1,8 @@
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Security;
+using Paxi.Actors.Remoting;
 using Paxi.Node.Configuration;
 using Paxi.Node.Tests.Configuration;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Node.Tests.Access;

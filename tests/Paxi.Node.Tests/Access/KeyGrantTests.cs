@@ -2,8 +2,6 @@ using CsCheck;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Remoting.Security;
 using Paxi.Tests;
 using Xunit;
 

@@ -3,7 +3,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 using Paxi.Node.UnversionedApi;
 using static Paxi.Node.Tests.Access.SharedStore;
 

@@ -6,16 +6,13 @@ using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
 using Paxi.Node.Etcd;
-using Paxi.Node.Etcd.Gateway;
 using Paxi.Node.Tests.VersionedApi;
 using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Connections;
 using Xunit;
 
 namespace Paxi.Node.Tests.Access;

@@ -2,9 +2,8 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 using Paxi.Node.Tests.Cli;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Security;
 using Paxi.Tests;
 using Xunit;
 

@@ -4,6 +4,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Administration;
@@ -13,8 +14,7 @@ using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Hosting;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.Tests.Hosting;
-using Paxi.Remoting.Discovery;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Node.Tests.Access;

@@ -2,7 +2,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
 using Paxi.Node.Tests.Hosting;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Node.Tests.Access;

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Budgets;
-using Paxi.Remoting.Transport.Framing;
 using Xunit;
 
 namespace Paxi.Node.Tests.Budgets;

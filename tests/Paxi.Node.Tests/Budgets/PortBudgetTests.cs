@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Store;
 using Paxi.Node.Budgets;
 using Paxi.Node.Tests.VersionedApi;
-using Paxi.Remoting.Transport.Admission;
 using Xunit;
 
 namespace Paxi.Node.Tests.Budgets;

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Xunit;
 

@@ -5,9 +5,9 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Cli;
-using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

@@ -5,7 +5,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.Tests.Hosting;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

@@ -1,5 +1,5 @@
+using Paxi.Actors.Store;
 using Paxi.Protocols;
-using Paxi.Shared;
 using Paxi.TestKit;
 using Xunit;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Cli;
-using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

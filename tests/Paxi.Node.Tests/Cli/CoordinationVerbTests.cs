@@ -8,7 +8,6 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Protocols;
-using Paxi.Shared;
 using Paxi.TestKit;
 using Paxi.Tests;
 using Xunit;

@@ -9,7 +9,6 @@ using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Node.UnversionedApi;
 using Paxi.Protocols;
-using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

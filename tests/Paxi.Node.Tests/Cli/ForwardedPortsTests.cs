@@ -1,6 +1,6 @@
 using Akka.Actor;
+using Paxi.Actors.Remoting;
 using Paxi.Node.Discovery;
-using Paxi.Remoting.Transport.Connections;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

@@ -1,5 +1,5 @@
 using Paxi.Actors;
-using Paxi.Node.Cli.Store;
+using Paxi.Node.Cli;
 using Paxi.Node.Diagnosis;
 using Xunit;
 

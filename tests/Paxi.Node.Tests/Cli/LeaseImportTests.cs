@@ -1,8 +1,7 @@
 using System.Reflection;
 using Paxi.Actors.Clients;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
 using Paxi.Node.Export;
 using Paxi.Protocols;
 using Paxi.TestKit;

@@ -1,5 +1,5 @@
 using System.Runtime.Versioning;
-using Paxi.Node.Cli.Shell;
+using Paxi.Node.Cli;
 using Paxi.Tests;
 using Xunit;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Cluster;
 using Paxi.Node.Hosting;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Net;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Administration;
-using Paxi.Node.Cli.Cluster;
+using Paxi.Node.Cli;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 using Xunit;

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Cli.Placements;
+using Paxi.Node.Cli;
 using Paxi.Node.UnversionedApi;
 using Xunit;
 

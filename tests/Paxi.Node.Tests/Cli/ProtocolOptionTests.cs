@@ -9,7 +9,6 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Backups;
 using Paxi.Protocols;
 using Xunit;
 

@@ -3,12 +3,12 @@ using System.Net;
 using System.Text.Json;
 using Akka.Configuration;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Node.Administration;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 using Paxi.Protocols;
-using Paxi.Remoting.Configuration;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Shell;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

@@ -1,5 +1,4 @@
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Store;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

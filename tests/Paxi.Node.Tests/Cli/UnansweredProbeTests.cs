@@ -1,9 +1,8 @@
 using System.Reflection;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Backups;
+using Paxi.Node.Cli;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 using Paxi.Protocols;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Paxi.Actors;
-using Paxi.Node.Cli.Screens;
+using Paxi.Node.Cli;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;

@@ -7,7 +7,7 @@ using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.Tests.Hosting;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Node.Tests.Configuration;

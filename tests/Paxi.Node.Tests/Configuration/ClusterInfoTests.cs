@@ -4,6 +4,7 @@ using Akka.Cluster;
 using CsCheck;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
@@ -11,8 +12,6 @@ using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Protocols;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 using Paxi.Tests;
 using Xunit;
 

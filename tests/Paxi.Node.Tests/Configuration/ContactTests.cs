@@ -1,7 +1,7 @@
 using CsCheck;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Node.Discovery;
-using Paxi.Remoting.Discovery;
 using Paxi.Tests;
 using Xunit;
 

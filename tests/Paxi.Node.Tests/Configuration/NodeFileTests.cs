@@ -3,12 +3,11 @@ using System.Net.Sockets;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 using Xunit;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 

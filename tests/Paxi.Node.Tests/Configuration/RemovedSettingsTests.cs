@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Discovery;
+using Paxi.Actors.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Configuration;

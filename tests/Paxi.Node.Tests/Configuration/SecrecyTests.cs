@@ -1,5 +1,5 @@
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Security;
+using Paxi.Actors.Remoting;
 using Paxi.Node.Tests.Cli;
 using Xunit;
 

@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Membership;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Node.Tests.Hosting;
-using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Configuration;

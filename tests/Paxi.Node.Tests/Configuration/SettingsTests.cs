@@ -2,7 +2,6 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Configuration;
-using Paxi.Node.Tests.Samples;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.WPaxos;
 using Xunit;
@@ -215,12 +214,12 @@ public sealed class SettingsTests : ConfigurationFiles
         {
             var homes = Enumerable.Range(0, count).Select(_ => random.GetString("a/.,=% #é\"{", random.Next(5)))
                 .Distinct().ToDictionary(static prefix => prefix, _ => (ushort)random.Next(9));
-            var entries = homes.Select(static home => $"{Remoting.Text.HoconValues.Quote(home.Key)} = {home.Value}");
+            var entries = homes.Select(static home => $"{HoconValues.Quote(home.Key)} = {home.Value}");
             var seed = LoadPaxi($"steal.homes {{ {string.Join(", ", entries)} }}");
             var shared = SharedSettings.Of(seed, "wpaxos");
             var joiner = SharedSettings.Create("seed", seed.Replicas, shared);
 
-            Assert.Equal(homes, Paxi.Shared.HomeZones.Read(joiner.Section).Zones.ToDictionary());
+            Assert.Equal(homes, HomeZones.Read(joiner.Section).Zones.ToDictionary());
             Assert.Equal(count > 0, shared.ContainsKey("steal.homes"));
         }
     }

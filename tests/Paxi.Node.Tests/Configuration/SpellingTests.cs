@@ -1,7 +1,6 @@
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
 using Paxi.Node.Configuration;
-using Paxi.Remoting.Configuration;
 using Xunit;
 
 namespace Paxi.Node.Tests.Configuration;

@@ -7,7 +7,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Protocols;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.Node.Tests.Embedded;
 

@@ -10,8 +10,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
 using Paxi.Protocols;
-using Paxi.Remoting.Text;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

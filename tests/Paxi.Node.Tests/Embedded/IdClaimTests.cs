@@ -3,14 +3,12 @@ using CsCheck;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Membership;
-using Paxi.Client.Members;
 using Paxi.Node.Configuration;
 using Paxi.Node.Tests.Cli;
 using Paxi.Protocols;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 using Paxi.Tests;
 using Xunit;
 

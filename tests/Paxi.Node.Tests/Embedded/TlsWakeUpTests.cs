@@ -3,14 +3,11 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Tests.Security;
 using Paxi.Node.Configuration;
 using Paxi.Node.Discovery;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
 using Xunit;
 
 namespace Paxi.Node.Tests.Embedded;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Paxi.Node.Tests.Hosting;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Node.Tests.Etcd;

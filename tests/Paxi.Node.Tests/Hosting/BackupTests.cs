@@ -4,14 +4,10 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Node.Backups;
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Backups;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Export;
-using Paxi.Shared;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

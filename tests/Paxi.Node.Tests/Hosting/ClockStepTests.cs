@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Actor.Dsl;
 using Akka.Remote;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

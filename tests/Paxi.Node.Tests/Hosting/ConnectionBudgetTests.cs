@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Remoting;
 using Paxi.Node.Hosting;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

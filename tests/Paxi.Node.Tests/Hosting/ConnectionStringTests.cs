@@ -2,10 +2,10 @@ using Akka.Actor;
 using Microsoft.Extensions.Logging.Abstractions;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Hosting;
-using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -33,7 +33,7 @@ public sealed class ConnectionStringTests
         await cluster.UntilLedAsync();
         await cluster.AbortAsync(3);
 
-        var moved = new ReplicaAddress(lost.Id, lost.Remote.WithPort(TestKit.FreePorts.Take(1)[0]), null);
+        var moved = new ReplicaAddress(lost.Id, lost.Remote.WithPort(Paxi.TestKit.Ports.FreePorts.Take(1)[0]), null);
         var own = MachineSettings.Load(null, new SettingsOverrides { Data = cluster.Data });
         using var stop = new CancellationTokenSource();
         var seed = new Contact(Contact.HttpScheme, first.Rest!.Host, first.Rest.Port);

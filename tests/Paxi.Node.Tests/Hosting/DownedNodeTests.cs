@@ -4,13 +4,13 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Remote;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Membership;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.Hosting;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Discovery;
 using Paxi.Tests;
 using Xunit;
 
@@ -182,7 +182,7 @@ public sealed class DownedNodeTests
     {
         public static async Task<Replacement> StartAsync(TestCluster cluster)
         {
-            var (seed, ports) = (cluster.Settings.Replicas[0], TestKit.FreePorts.Take(2));
+            var (seed, ports) = (cluster.Settings.Replicas[0], Paxi.TestKit.Ports.FreePorts.Take(2));
             var self = new ReplicaAddress(
                 TestCluster.Id(3), seed.Remote.WithPort(ports[0]), new Uri($"http://127.0.0.1:{ports[1]}"));
             var own = MachineSettings.Load(null, new SettingsOverrides { Data = $"{cluster.Directory}/empty" });

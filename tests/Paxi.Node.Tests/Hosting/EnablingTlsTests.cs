@@ -1,10 +1,9 @@
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Tests.Security;
 using Paxi.Node.Hosting;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

@@ -3,15 +3,15 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.Admission;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -138,7 +138,7 @@ public sealed class ForeignClusterTests
         var (seed, lost) = (ours.Settings.Replicas[0].Rest!, ours.Settings.Replicas[2]);
         await using var theirs = new TestCluster(1, "journal = memory", lastPort: lost.Remote.Port);
         await theirs.StartAsync(1);
-        var self = new ReplicaAddress(lost.Id, lost.Remote.WithPort(TestKit.FreePorts.Take(1)[0]), null);
+        var self = new ReplicaAddress(lost.Id, lost.Remote.WithPort(Paxi.TestKit.Ports.FreePorts.Take(1)[0]), null);
         var own = MachineSettings.Load(null, new SettingsOverrides { Data = ours.Data });
         using var stop = new CancellationTokenSource();
 

@@ -69,7 +69,7 @@ public sealed class FormationTests
         await cluster.StartAsync(2, 3);
         await cluster.UntilLedAsync();
         await cluster.UntilMembersAsync(2, "1.2:Up 1.3:Up");
-        var (old, port) = (cluster.Settings.Replicas[0].Remote.Port, TestKit.FreePorts.Take(1)[0]);
+        var (old, port) = (cluster.Settings.Replicas[0].Remote.Port, Paxi.TestKit.Ports.FreePorts.Take(1)[0]);
         var text = await File.ReadAllTextAsync(cluster.ConfigurationFile);
         await File.WriteAllTextAsync(
             cluster.ConfigurationFile, text.Replace($":{old}\"", $":{port}\"", StringComparison.Ordinal));

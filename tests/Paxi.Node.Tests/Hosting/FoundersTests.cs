@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Hosting;
-using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

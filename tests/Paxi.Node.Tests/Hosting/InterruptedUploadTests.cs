@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using Paxi.Node.Tests.UnversionedApi;
 using Paxi.Node.WebServer;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

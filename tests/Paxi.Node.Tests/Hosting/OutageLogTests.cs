@@ -2,7 +2,6 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 using Paxi.Protocols;
 using Xunit;
 

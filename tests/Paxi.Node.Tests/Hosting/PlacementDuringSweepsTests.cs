@@ -1,7 +1,5 @@
 using Paxi.Actors.Epochs;
 using Paxi.Node.Cli;
-using Paxi.Node.Cli.Cluster;
-using Paxi.Node.Cli.Placements;
 using Paxi.Node.UnversionedApi;
 using Xunit;
 

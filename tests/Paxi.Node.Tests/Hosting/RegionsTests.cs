@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using Paxi.Actors.Configuration;
-using Paxi.Node.Cli.Cluster;
+using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Node.Tests.Cli;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

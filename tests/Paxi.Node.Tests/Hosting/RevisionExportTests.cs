@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Mvcc;
 using Paxi.Node.Export;
 using Paxi.Node.Tests.Cli;
 using Xunit;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Scheduling;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
-using Paxi.Remoting.Scheduling;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

@@ -2,7 +2,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Node.Administration;
 using Paxi.Node.Cli;
 using Paxi.Node.Hosting;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

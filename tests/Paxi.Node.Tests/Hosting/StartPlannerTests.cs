@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Hosting;
 using Paxi.Node.Configuration;
 using Paxi.Node.Tests.Configuration;
-using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

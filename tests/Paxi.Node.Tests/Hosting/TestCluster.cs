@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Hosting;
-using Paxi.Remoting.Transport.Admission;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

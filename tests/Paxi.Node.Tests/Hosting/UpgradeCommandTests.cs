@@ -2,7 +2,7 @@ using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
 using Paxi.Node.Tests.Cli;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

@@ -1,13 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
-using Paxi.Core.Status;
+using Paxi.Actors.Store;
 using Paxi.Node.Hosting;
 using Paxi.Node.Tests.Samples;
 using Paxi.Node.UnversionedApi;
-using Paxi.Shared;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

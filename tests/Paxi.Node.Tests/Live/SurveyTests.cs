@@ -3,9 +3,9 @@ using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors;
+using Paxi.Actors.Discovery;
 using Paxi.Node.Common;
 using Paxi.Node.Live;
-using Paxi.Remoting.Discovery;
 using Paxi.TestKit.World;
 using Xunit;
 

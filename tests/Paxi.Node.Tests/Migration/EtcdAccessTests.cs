@@ -3,8 +3,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Migration;
-using Paxi.Remoting.Security;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

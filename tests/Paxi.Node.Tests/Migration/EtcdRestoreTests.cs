@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Node.Tests.Cli;
 using Paxi.Protocols;
 using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Paxi.Actors.Store;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 
 namespace Paxi.Node.Tests.Migration;

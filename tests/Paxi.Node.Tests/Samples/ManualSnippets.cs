@@ -6,7 +6,6 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
-using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Simple;
 using Paxi.Actors.Store;

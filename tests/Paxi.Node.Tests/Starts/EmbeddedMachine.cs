@@ -6,10 +6,10 @@ using Akka.Remote.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Node.Tests.Hosting;
 using Paxi.Protocols;
-using Paxi.Remoting.Text;
 using Paxi.Tests;
 
 namespace Paxi.Node.Tests.Starts;

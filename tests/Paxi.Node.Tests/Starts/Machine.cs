@@ -1,9 +1,9 @@
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Node.Tests.Hosting;
-using Paxi.Remoting.Discovery;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.Node.Tests.Starts;
 

@@ -6,7 +6,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
 using Paxi.Node.Hosting;
 using Paxi.Node.Tests.Hosting;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 
 namespace Paxi.Node.Tests.Starts;

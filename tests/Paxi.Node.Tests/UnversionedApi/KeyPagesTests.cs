@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;

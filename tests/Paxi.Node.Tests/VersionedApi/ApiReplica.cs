@@ -1,8 +1,8 @@
 using System.Net.ServerSentEvents;
 using System.Text.Json.Nodes;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Remoting;
 using Paxi.Node.Tests.Hosting;
-using Paxi.Remoting.Transport.Admission;
 using Xunit;
 
 namespace Paxi.Node.Tests.VersionedApi;

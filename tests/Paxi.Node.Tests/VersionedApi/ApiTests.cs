@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
 using Xunit;
 
 namespace Paxi.Node.Tests.VersionedApi;

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
-using Paxi.Client.WatchesAndLeases;
+using Paxi.Actors.Store;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.VersionedApi;
 using Xunit;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 
 namespace Paxi.Node.Tests.VersionedApi;

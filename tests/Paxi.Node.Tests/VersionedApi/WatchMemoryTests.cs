@@ -2,9 +2,6 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Node.VersionedApi;
 using Xunit;
 

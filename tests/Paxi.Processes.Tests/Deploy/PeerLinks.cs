@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 
 namespace Paxi.Processes.Tests.Deploy;

@@ -1,7 +1,7 @@
 using dotnet_etcd;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Processes.Tests.Etcd;

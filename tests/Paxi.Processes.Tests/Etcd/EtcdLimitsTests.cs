@@ -150,7 +150,7 @@ public sealed class EtcdLimitsTests(EtcdCluster cluster) : IDisposable
     [Fact]
     public async Task A_write_whose_previous_entries_have_left_the_history_is_not_reported_as_failed()
     {
-        var endpoint = $"http://127.0.0.1:{TestKit.FreePorts.Take(1)[0]}";
+        var endpoint = $"http://127.0.0.1:{Paxi.TestKit.Ports.FreePorts.Take(1)[0]}";
         await using var own = new ProcessCluster(1, $"store.history-bytes = 1m\netcd-address.\"1.1\" = \"{endpoint}\"");
         using var channel = await StartAsync(own, endpoint);
         var store = new KV.KVClient(channel);
@@ -167,7 +167,7 @@ public sealed class EtcdLimitsTests(EtcdCluster cluster) : IDisposable
     [Fact]
     public async Task A_response_that_exceeds_a_quarter_of_the_heap_is_refused()
     {
-        var endpoint = $"http://127.0.0.1:{TestKit.FreePorts.Take(1)[0]}";
+        var endpoint = $"http://127.0.0.1:{Paxi.TestKit.Ports.FreePorts.Take(1)[0]}";
         await using var own = new ProcessCluster(1, $"etcd-address.\"1.1\" = \"{endpoint}\"") { HeapBytes = 384 << 20 };
         using var channel = await StartAsync(own, endpoint);
         var store = new KV.KVClient(channel);

@@ -4,7 +4,7 @@ using dotnet_etcd;
 using Etcdserverpb;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 using static Paxi.Processes.Tests.Etcd.DotnetEtcdTests;
 

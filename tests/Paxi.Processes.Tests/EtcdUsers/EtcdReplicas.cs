@@ -1,4 +1,4 @@
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Processes.Tests.EtcdUsers;

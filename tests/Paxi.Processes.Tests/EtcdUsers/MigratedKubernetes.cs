@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 using Paxi.Tests;
 
 namespace Paxi.Processes.Tests.EtcdUsers;

@@ -3,8 +3,8 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.Tests.Samples;
+using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Film;
-using Paxi.TestKit.Simulation;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Authors;

@@ -1,6 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 using Xunit;

@@ -1,8 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
-using Paxi.Simulation.Recording;
-using Paxi.Simulation.Transcripts;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Transcripts;
 using Xunit;
 
 // The subject is a namespace that is not Paxi's.

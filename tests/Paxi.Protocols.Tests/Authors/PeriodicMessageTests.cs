@@ -1,5 +1,4 @@
-using Paxi.Simulation.Film;
-using Paxi.Simulation.Recording;
+using Paxi.TestKit.Film;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.CommandLine;
+using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

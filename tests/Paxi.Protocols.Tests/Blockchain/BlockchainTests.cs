@@ -1,6 +1,5 @@
 using Paxi.Actors.Clients;
 using Paxi.Protocols.Blockchain;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

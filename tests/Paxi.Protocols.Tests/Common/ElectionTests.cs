@@ -7,7 +7,6 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.Common.Paxos;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.Tests.Paxos;
 using Xunit;

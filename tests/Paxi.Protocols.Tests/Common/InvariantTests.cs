@@ -2,7 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
-using Paxi.Protocols.Common.Paxos;
+using Paxi.Protocols.Paxos;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Common;

@@ -1,7 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Dynamo;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
+using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -2,7 +2,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Protocols.Paxos;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

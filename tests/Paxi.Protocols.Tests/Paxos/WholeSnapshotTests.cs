@@ -1,7 +1,6 @@
 using System.Buffers;
 using Paxi.Actors.Logs;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.StateMachines;
 using Paxi.Protocols.Paxos;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
+using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Simulation;
 using Xunit;

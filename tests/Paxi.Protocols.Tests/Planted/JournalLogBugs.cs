@@ -4,9 +4,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.Runs;
+using Paxi.TestKit.Simulation;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 using static Paxi.Protocols.Tests.Planted.WPaxosBugs;
 

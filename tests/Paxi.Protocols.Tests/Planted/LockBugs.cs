@@ -1,11 +1,8 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Simulation.Locks;
-using Paxi.Simulation.Runs;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.Protocols.Tests.Planted;

@@ -2,8 +2,6 @@ using System.Text.Json.Nodes;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.Runs;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -5,7 +5,6 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.Simulation;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 using static Paxi.Protocols.Tests.Planted.WPaxosBugs;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 using static Paxi.Protocols.Tests.Planted.WPaxosBugs;
 using Plants = System.Collections.Immutable.ImmutableDictionary<string, Paxi.Protocols.Tests.Planted.Plant>;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.Protocols.Tests.Planted;

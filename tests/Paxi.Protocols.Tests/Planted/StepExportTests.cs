@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.CommandLine;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Planted;

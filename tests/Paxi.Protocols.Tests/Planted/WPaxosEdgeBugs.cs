@@ -3,8 +3,6 @@ using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using static Paxi.Protocols.Tests.Planted.CheckNames;

@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Simulation.StoreModel;
+using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.Protocols.Tests.Planted;

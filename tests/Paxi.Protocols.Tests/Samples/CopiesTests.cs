@@ -1,6 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

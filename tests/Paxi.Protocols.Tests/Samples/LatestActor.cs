@@ -1,6 +1,5 @@
 using System.Globalization;
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;

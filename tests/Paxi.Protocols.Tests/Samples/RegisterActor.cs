@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;

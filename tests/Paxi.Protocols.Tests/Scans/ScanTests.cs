@@ -4,12 +4,11 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Protocols.Tests.StoreGates;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
 using Xunit;
+using StoreClient = Paxi.Actors.Store.StoreClient;
 
 namespace Paxi.Protocols.Tests.Scans;
 

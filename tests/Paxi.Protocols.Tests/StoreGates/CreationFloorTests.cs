@@ -4,10 +4,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Client.KeyLocks;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Index;
 using Paxi.Tests;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

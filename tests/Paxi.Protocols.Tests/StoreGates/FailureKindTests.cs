@@ -3,11 +3,10 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
 using Paxi.Protocols.Paxos;
 using Paxi.TestKit.Simulation;
 using Xunit;
+using StoreClient = Paxi.Actors.Store.StoreClient;
 
 namespace Paxi.Protocols.Tests.StoreGates;
 

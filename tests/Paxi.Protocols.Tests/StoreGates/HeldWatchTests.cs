@@ -2,7 +2,6 @@ using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -2,10 +2,9 @@ using System.Collections.Concurrent;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
+using StoreClient = Paxi.Actors.Store.StoreClient;
 
 namespace Paxi.Protocols.Tests.StoreGates;
 

@@ -1,7 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.Protocols.Tests.StoreGates;

@@ -6,7 +6,6 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -2,7 +2,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

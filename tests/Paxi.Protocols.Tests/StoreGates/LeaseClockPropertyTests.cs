@@ -9,7 +9,6 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.StoreGates;

@@ -1,13 +1,10 @@
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Client.KeyLocks;
-using Paxi.Core.Commands;
-using Paxi.Simulation.Locks;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,12 +1,10 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

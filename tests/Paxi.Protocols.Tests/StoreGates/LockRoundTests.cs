@@ -1,10 +1,9 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.Locks;
-using Paxi.Client.WatchesAndLeases;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;
+using StoreClient = Paxi.Actors.Store.StoreClient;
 
 namespace Paxi.Protocols.Tests.StoreGates;
 

@@ -1,8 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -4,7 +4,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

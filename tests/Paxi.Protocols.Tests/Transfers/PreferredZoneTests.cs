@@ -2,7 +2,6 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Remoting.Configuration;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Transfers;

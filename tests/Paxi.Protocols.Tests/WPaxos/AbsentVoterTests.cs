@@ -2,15 +2,11 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Simulation.Workloads;
+using Paxi.TestKit.Simulation;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Epochs.Changes;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Linearizability;
 using Paxi.TestKit.Simulation;

@@ -1,7 +1,6 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Tests.Paxos;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -4,7 +4,6 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Owners.Proposer;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

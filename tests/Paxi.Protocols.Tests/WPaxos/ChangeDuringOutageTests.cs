@@ -1,8 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -3,8 +3,6 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Tests.Paxos;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Acceptor;
-using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,5 +1,5 @@
 using Paxi.Actors.Clients;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos;
 using Xunit;
 using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
 

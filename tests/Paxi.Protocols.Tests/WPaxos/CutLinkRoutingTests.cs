@@ -1,6 +1,5 @@
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
 

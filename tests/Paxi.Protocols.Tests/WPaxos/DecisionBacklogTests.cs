@@ -3,7 +3,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
-using Paxi.Remoting.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,10 +1,7 @@
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.Levels;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using Xunit;

@@ -3,9 +3,6 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Tests.Paxos;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Learner;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

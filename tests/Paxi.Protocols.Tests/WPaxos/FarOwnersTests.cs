@@ -3,7 +3,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

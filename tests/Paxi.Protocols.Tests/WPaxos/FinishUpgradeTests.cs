@@ -1,7 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Levels;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using Paxi.Actors.Journal;
-using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

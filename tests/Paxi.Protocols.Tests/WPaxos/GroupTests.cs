@@ -3,7 +3,6 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Levels;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;

@@ -3,7 +3,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.Simulation;
 using Xunit;
 using Xunit.Abstractions;

@@ -2,9 +2,6 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Acceptor;
-using Paxi.Protocols.WPaxos.Learner;
-using Paxi.Protocols.WPaxos.Owners.Transactions;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,8 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
-using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

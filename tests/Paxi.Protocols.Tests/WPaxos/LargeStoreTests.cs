@@ -4,7 +4,6 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

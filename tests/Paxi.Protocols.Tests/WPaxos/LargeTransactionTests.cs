@@ -9,6 +9,7 @@ using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Paxi.Tests;
 using Xunit;
+using Put = Paxi.Actors.Store.Put;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 

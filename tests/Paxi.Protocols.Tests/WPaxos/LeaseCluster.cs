@@ -4,7 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
-using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

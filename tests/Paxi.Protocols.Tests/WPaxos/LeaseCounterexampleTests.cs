@@ -3,8 +3,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Acceptor;
-using Paxi.Protocols.WPaxos.Messages;
 using Paxi.TestKit.World;
 using Xunit;
 using static Paxi.Protocols.Tests.Planted.OwnerLeaseBugs;

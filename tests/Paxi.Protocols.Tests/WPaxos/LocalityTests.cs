@@ -1,10 +1,12 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Protocols.WPaxos;
 using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
+using Put = Paxi.Actors.Store.Put;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
@@ -123,7 +125,7 @@ public sealed class LocalityTests(ITestOutputHelper output)
         output.WriteLine($"idle messages a second: {empty} without keys, {withOwner} with one owner");
         Assert.InRange(withOwner - empty, 39, 41);
 
-        cluster.Advance(Protocols.WPaxos.Owners.Reads.OwnerLeases.IdleTimeout.TotalSeconds);
+        cluster.Advance(OwnerLeases.IdleTimeout.TotalSeconds);
         Assert.InRange(cluster.Time(California, new Get("k")), 0, 1);
 
         double IdleMessagesPerSecond()

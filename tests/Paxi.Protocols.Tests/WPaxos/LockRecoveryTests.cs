@@ -1,12 +1,7 @@
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.KeyGenerations;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Client.KeyLocks;
-using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
-using Paxi.Simulation.Runs;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using CsCheck;
-using Paxi.Actors.Sessions;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Tests;
 using Xunit;

@@ -3,10 +3,6 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Acceptor;
-using Paxi.Protocols.WPaxos.Learner;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

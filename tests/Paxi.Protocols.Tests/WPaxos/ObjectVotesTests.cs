@@ -2,7 +2,6 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Acceptor;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,7 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Owners.Takeovers;
 using Xunit;
 using Xunit.Abstractions;
 

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
+using Paxi.Protocols.WPaxos;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,7 +1,7 @@
 using Paxi.Actors;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

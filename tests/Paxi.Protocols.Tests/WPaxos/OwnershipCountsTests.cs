@@ -2,8 +2,6 @@ using Paxi.Actors;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,10 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Links;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;

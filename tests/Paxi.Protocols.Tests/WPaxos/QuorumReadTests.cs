@@ -5,9 +5,10 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
-using Paxi.Simulation.Cluster;
+using Paxi.TestKit.Simulation;
 using Xunit;
 using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
+using Put = Paxi.Actors.Store.Put;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 

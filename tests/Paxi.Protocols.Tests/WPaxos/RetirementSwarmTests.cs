@@ -1,5 +1,4 @@
 using Paxi.Protocols.WPaxos;
-using Paxi.Simulation.Runs;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
 using Xunit;

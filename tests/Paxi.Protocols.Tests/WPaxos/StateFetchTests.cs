@@ -3,7 +3,6 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Paxos;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,6 +1,6 @@
 using Paxi.Actors;
-using Paxi.Protocols.WPaxos.Owners.Routing;
-using Paxi.Protocols.WPaxos.Policies;
+using Paxi.Protocols.Common;
+using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,12 +1,9 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,10 +1,9 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

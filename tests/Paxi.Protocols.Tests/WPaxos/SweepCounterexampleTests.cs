@@ -2,9 +2,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Simulation.Cluster;
+using Paxi.TestKit.Simulation;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -8,8 +8,6 @@ using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

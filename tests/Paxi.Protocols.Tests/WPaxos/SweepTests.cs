@@ -1,13 +1,10 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Simulation.Workloads;
+using Paxi.TestKit.Simulation;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

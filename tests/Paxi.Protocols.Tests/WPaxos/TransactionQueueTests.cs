@@ -1,5 +1,5 @@
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners.Transactions;
+using Paxi.Protocols.WPaxos;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -2,7 +2,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Common;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -2,8 +2,6 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Tests.Paxos;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,5 +1,4 @@
 using Paxi.Actors;
-using Paxi.Simulation.Runs;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Paxi.Tests;

@@ -3,7 +3,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Learner;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

@@ -1,7 +1,6 @@
 using Paxi.Actors;
+using Paxi.Protocols.Common;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Policies;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;

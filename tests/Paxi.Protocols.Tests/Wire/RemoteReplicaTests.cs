@@ -10,6 +10,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;

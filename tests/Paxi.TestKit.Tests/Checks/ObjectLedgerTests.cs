@@ -2,6 +2,7 @@ using System.Buffers;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.TestKit.Checks;
 using Xunit;

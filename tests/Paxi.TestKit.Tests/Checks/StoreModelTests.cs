@@ -3,6 +3,7 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;

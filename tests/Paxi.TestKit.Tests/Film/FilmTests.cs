@@ -1,7 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
 using Paxi.Protocols;
-using Paxi.Simulation.Recording;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Xml.Linq;
-using Paxi.Simulation.Linearizability;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
 using Xunit;

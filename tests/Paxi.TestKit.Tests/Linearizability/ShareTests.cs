@@ -1,4 +1,3 @@
-using Paxi.Simulation.Linearizability;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
 using Xunit;

@@ -1,10 +1,6 @@
 using System.Collections.Concurrent;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Protocols;
 using Paxi.Tests;
 using Xunit;

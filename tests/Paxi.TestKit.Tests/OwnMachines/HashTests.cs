@@ -2,12 +2,10 @@ using System.Buffers;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines;
-using Paxi.Actors.OwnMachines.Comparison;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,8 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.OwnMachines;
-using Paxi.Actors.OwnMachines.Refusals;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

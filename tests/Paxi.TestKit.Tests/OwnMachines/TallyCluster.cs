@@ -5,7 +5,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.TestKit.Tests.OwnMachines;

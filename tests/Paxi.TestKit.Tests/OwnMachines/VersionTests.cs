@@ -4,14 +4,12 @@ using Banking;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
-using Paxi.Core.Requests;
 using Paxi.Protocols;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -4,7 +4,6 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.FaultPlans;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;

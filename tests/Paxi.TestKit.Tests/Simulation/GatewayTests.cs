@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Simulation;
 using Xunit;

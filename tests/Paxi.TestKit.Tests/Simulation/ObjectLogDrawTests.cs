@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

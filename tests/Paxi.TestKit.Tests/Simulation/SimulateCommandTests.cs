@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Paxi.Simulation.CommandLine;
+using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Simulation;

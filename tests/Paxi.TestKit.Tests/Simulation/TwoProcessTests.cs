@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Paxi.Protocols;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.CommandLine;
 using Paxi.Tests;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using Paxi.Protocols;
-using Paxi.Simulation.StoreModel;
+using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
 using Xunit;

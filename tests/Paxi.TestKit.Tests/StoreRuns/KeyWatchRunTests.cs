@@ -1,10 +1,8 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 using Paxi.Protocols;
-using Paxi.Simulation.StoreModel;
+using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 using Xunit;
 

@@ -1,10 +1,7 @@
 using System.Buffers;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.TestKit.Tests.StoreRuns;
 

@@ -1,9 +1,7 @@
 using System.Buffers;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
 namespace Paxi.TestKit.Tests.StoreRuns;
 

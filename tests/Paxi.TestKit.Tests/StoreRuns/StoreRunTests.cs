@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Paxi.Protocols;
-using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Checks;
+using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
 using Xunit;

@@ -1,9 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Links;
-using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.Tests.Simulation;
 using Paxi.TestKit.World;

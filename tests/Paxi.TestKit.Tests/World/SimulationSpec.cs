@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.TestKit;
-using Paxi.Simulation.Cluster;
+using Paxi.TestKit.Simulation;
 
 namespace Paxi.TestKit.World;
 

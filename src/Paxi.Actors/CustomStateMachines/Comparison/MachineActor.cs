@@ -4,11 +4,9 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.OwnMachines.Comparison;
 using Paxi.Actors.Replicas;
-using Paxi.Shared;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
 /// Sends the version of the custom state machine and its state hashes to the voters, and acts on mismatches as

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.OwnMachines.Comparison;
+namespace Paxi.Actors.CustomStateMachines;
 
 // What a replica does when the hashes of a log or an object differ. As for a diverged log (Verdict.cs), a majority
 // of the voters decides:

@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Versioning;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.CustomStateMachines;
 
 // paxos_groups and epaxos hash the whole state too, but epaxos rarely does so under load. abd and dynamo hash nothing.
 

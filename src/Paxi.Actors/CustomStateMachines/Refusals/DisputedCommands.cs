@@ -1,10 +1,9 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.OwnMachines.Refusals;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
 /// Commands that this replica refused and another may have executed. Their sessions record them as invalid, also for

@@ -1,9 +1,8 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.OwnMachines.Refusals;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>A queue of results that are withheld while the state may have diverged (see RefusalMessages.cs).</summary>
 internal sealed class HeldAnswers() : BoundedQueue<Executed>(maxBytes: 64 << 20)

@@ -1,7 +1,7 @@
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.OwnMachines.Refusals;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
 /// The learner's interface to the automatic repair of a custom state machine (see RefusalMessages.cs). The default

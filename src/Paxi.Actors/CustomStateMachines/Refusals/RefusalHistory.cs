@@ -1,4 +1,4 @@
-namespace Paxi.Actors.OwnMachines.Refusals;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>The commands that the state machine has recently refused as invalid (see RefusalMessages.cs).</summary>
 /// <param name="begin">The slot of the last restored snapshot, after which the history begins.</param>

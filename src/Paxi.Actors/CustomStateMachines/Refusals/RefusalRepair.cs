@@ -3,10 +3,9 @@ using Akka.Event;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.OwnMachines.Refusals;
+namespace Paxi.Actors.CustomStateMachines;
 
 // A refusal is first unconfirmed, then confirmed by a majority, and decided when the other voters have reported or
 // timed out. UnconfirmedRefusals tracks these states. They divide the results by the slot in which they were computed:

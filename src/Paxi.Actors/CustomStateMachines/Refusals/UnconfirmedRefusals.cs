@@ -3,7 +3,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.OwnMachines.Refusals;
+namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
 /// The slots in which this replica refused a command, until it knows what the voters did with that command. Each slot

@@ -1,8 +1,4 @@
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
-
-namespace Paxi.Actors.Epochs.Bootstrap;
+namespace Paxi.Actors.Epochs;
 
 // Creating a cluster.
 //

@@ -1,10 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Event;
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs.Bootstrap;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Detects peers with another cluster ID, and suspends this replica if their cluster has precedence.</summary>
 /// <remarks>

@@ -1,6 +1,4 @@
-using Paxi.Actors.Epochs.Messages;
-
-namespace Paxi.Actors.Epochs.Bootstrap;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Builds the messages that tell an operator about a cluster ID mismatch, and how to resolve it.</summary>
 /// <param name="Own">This replica.</param>

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>The phase of a membership change. <see cref="MembershipChanger"/> lists the transitions.</summary>
 internal abstract record ChangePhase

@@ -1,9 +1,7 @@
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Roles;
-using static Paxi.Actors.Epochs.Changes.ChangePhase;
+using Paxi.Actors.Replicas;
+using static Paxi.Actors.Epochs.ChangePhase;
 
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Takes a change through the phases before its proposal (see <see cref="MembershipChanger"/>): the new voters must

@@ -1,6 +1,4 @@
-using Paxi.Actors.Epochs.State;
-
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Decides when a joint epoch has lasted too long. Every member does this, because the replica that drives the change

@@ -2,14 +2,11 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
-using Paxi.Core.Commands;
-using Paxi.Remoting.Configuration;
-using Paxi.Shared;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 // Removing a zone that is lost for good.
 //

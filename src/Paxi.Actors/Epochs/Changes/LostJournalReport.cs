@@ -1,8 +1,6 @@
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Journal;
 
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Explains to the operator that this replica has lost its journal, and how to recover.</summary>
 /// <param name="changesMembers">Whether the protocol supports membership changes.</param>

@@ -1,13 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
-using Paxi.Actors.Epochs.InSync;
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Epochs.Synod;
-using static Paxi.Actors.Epochs.Changes.ChangePhase;
+using static Paxi.Actors.Epochs.ChangePhase;
 
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Drives one change of the voters or of the placement at a time: into the joint epoch, and from there to the new

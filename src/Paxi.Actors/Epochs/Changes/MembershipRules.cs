@@ -1,10 +1,7 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Epochs.InSync;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Quorums;
 
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>The conditions under which a change of the voters or of the placement may begin and end.</summary>
 /// <param name="quorumsOf">The protocol's quorums for a set of voters.</param>

@@ -1,6 +1,4 @@
-using Paxi.Actors.Epochs.Peers;
-
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Delays the visible end of a change that removes voters until a majority of the new voters has the new epoch on disk.

@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Epochs.Synod;
 
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Checks, before a membership change begins, that enough members are reachable to complete it.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>A membership or placement change that this replica drives: its goal, phase and waiting requests.</summary>
 /// <param name="before">The epoch for which the change was planned.</param>

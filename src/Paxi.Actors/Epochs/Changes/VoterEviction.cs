@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Event;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Removes a voter that stays unreachable, if <see cref="EpochOptions.RemovesUnreachable"/> is set.</summary>
 /// <remarks>

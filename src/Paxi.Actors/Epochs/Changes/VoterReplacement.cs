@@ -1,8 +1,6 @@
 using Akka.Event;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs.Changes;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Gives a voter that has lost its journal a vote with its new one. This class has both sides.</summary>
 /// <remarks>

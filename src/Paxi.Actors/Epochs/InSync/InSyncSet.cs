@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs.InSync;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Selects the in-sync set (<see cref="Lineup"/>) for protocols in which every participant must acknowledge a write.

@@ -1,9 +1,8 @@
 using Akka.Actor;
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.InSync;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Grants and holds the leases with which a member of the in-sync set serves reads locally.</summary>
 /// <remarks>

@@ -1,8 +1,6 @@
 using Akka.Actor;
-using Paxi.Actors.Epochs.Changes;
-using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs.KeyGenerations;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Requests lower bounds ("floors") for new revisions and fencing tokens, before a restore. It is idempotent, so the

@@ -1,8 +1,6 @@
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Journal;
-using Paxi.Shared;
 
-namespace Paxi.Actors.Epochs.KeyGenerations;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// A sweep erases a list of deleted keys between two epochs (SweepMessages.cs). This class copies the lists that the

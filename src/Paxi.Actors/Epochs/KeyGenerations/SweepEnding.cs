@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Paxi.Actors.Epochs.State;
 
 namespace Paxi.Actors.Epochs;
 

@@ -1,8 +1,8 @@
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 
-namespace Paxi.Actors.Epochs.KeyGenerations;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Requests the lists of the keys that sweeps have erased after the epoch <c>After</c>. The answer is a

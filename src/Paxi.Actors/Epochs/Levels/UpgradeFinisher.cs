@@ -1,9 +1,7 @@
 using Akka.Actor;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.Levels;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Requests the formats of this release. The sender gets a <see cref="ChangeEnded"/>.</summary>
 internal sealed record FinishUpgrade : INoSerializationVerificationNeeded

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Actors.Epochs.Messages;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Asks a replica to create its cluster now, if it can. ClusterBootstrap.cs has the rules.</summary>
 internal sealed record BootstrapRequest : INoSerializationVerificationNeeded

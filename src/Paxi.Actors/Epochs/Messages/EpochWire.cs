@@ -1,4 +1,3 @@
-using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Epochs.Messages;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// The age and size of the sender's journal, by which an operator tells which of two clusters has the data. It is sent

@@ -1,7 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Epochs.Messages;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// The highest format version (<see cref="Epoch.Level"/>) that the sender supports. It precedes each

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Actors.Epochs.Messages;
+namespace Paxi.Actors.Epochs;
 
 // These messages stay in the process. Hyperion numbers types by the length of its allowlist, so a new control message
 // would change the bytes of the existing ones.

@@ -1,7 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Epochs.Messages;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// The sender can enter an epoch with a placement. Replicas only answer it, because da70e9b6 asks every voter before

@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Epochs.State;
 
-namespace Paxi.Actors.Epochs.Peers;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Reports this replica's epoch to its peers, and sends the newest epoch to a peer that is behind.</summary>
 /// <param name="configured">The voters that the configuration lists.</param>

@@ -1,6 +1,6 @@
 using Paxi.Actors.Quorums;
 
-namespace Paxi.Actors.Epochs.Peers;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Tracks the epoch in each replica's last heartbeat, and the last epoch that was sent to it.</summary>
 internal sealed class EpochPeers

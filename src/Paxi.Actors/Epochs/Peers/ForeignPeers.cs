@@ -1,6 +1,4 @@
-using Paxi.Actors.Epochs.Messages;
-
-namespace Paxi.Actors.Epochs.Peers;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Tracks the peers with another cluster ID, and decides whether this replica must stop serving.</summary>
 /// <remarks>

@@ -1,7 +1,6 @@
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.Peers;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Determines when a voter was last alive, in a protocol with an in-sync set (InSyncSet.cs).</summary>
 /// <remarks>

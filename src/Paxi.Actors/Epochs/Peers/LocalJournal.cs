@@ -1,10 +1,8 @@
 using Akka.Actor;
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.Peers;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>The ID and age of this replica's journal, and the messages that describe it to peers.</summary>
 internal sealed class LocalJournal(IEpochHost host, IEpochState state, IJournalStore store, Random random)

@@ -1,8 +1,6 @@
-using Paxi.Actors.Epochs.Messages;
-using Paxi.Actors.Epochs.State;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.Peers;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Compares the journal ID that each replica reports with the epoch's, which reveals a lost disk.</summary>
 internal sealed class MemberJournals(

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Links;
 
-namespace Paxi.Actors.Epochs.Peers;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Tracks when each voter was last alive, and which voters it reports as unreachable. It has two modes. If the

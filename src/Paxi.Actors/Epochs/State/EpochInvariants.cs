@@ -1,6 +1,6 @@
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.State;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// The invariants between a cluster's epochs. A replica checks each epoch before it proposes it, so that a wrong one is

@@ -1,7 +1,7 @@
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Roles;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.State;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// This replica's epoch (membership configuration). Only <see cref="EpochLearner"/>, <see cref="EpochAdopter"/> and

@@ -2,7 +2,7 @@ using Akka.Event;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Epochs.State;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// The clocks, timers, network and journal that the components of <see cref="EpochsActor"/> use. Timer messages and the

@@ -1,6 +1,7 @@
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.State;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>A read-only view of this replica's epoch (membership configuration), and of its own part in it.</summary>
 internal interface IEpochState

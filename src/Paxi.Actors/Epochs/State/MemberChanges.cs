@@ -1,7 +1,7 @@
 using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Remoting;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Epochs;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Akka.Event;
 using Paxi.Actors.Quorums;
 
-namespace Paxi.Actors.Epochs.State;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>Tells the replica to start its roles in an epoch, or why it must not serve.</summary>
 /// <param name="rules">The protocol's quorums for a set of voters.</param>

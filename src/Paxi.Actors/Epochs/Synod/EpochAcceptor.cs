@@ -1,7 +1,7 @@
 using Paxi.Actors.Journal;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Epochs.Synod;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>The single-decree Paxos acceptor for the next epoch. EpochMessages.cs describes the protocol.</summary>
 /// <param name="self">This replica.</param>

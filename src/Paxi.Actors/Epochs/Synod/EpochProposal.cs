@@ -1,6 +1,6 @@
 using Paxi.Actors.Quorums;
 
-namespace Paxi.Actors.Epochs.Synod;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>One attempt to get an epoch decided: both phases of single-decree Paxos in one ballot.</summary>
 /// <param name="ballot">A ballot above all that this replica has seen in the slot.</param>

@@ -1,8 +1,7 @@
 using Akka.Actor;
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Quorums;
 
-namespace Paxi.Actors.Epochs.Synod;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>The Paxos proposer for the next epoch (see EpochMessages.cs). It picks ballots and times retries.</summary>
 /// <param name="diskAllowance">How much longer one phase takes while disks are slow.</param>

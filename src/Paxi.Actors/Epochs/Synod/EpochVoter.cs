@@ -1,11 +1,7 @@
-using Paxi.Actors.Epochs.Bootstrap;
-using Paxi.Actors.Epochs.InSync;
-using Paxi.Actors.Epochs.Peers;
-using Paxi.Actors.Epochs.State;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Epochs.Synod;
+namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Decides which Paxos requests for the next epoch reach the <see cref="EpochAcceptor"/>, and stores its state before

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Paxi.Core.Requests;
+using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Links;
 

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Replicas;
-using Paxi.Remoting.Configuration;
+using Paxi.Actors.Configuration;
 using static Paxi.Actors.Configuration.OptionReader;
 
-namespace Paxi.Actors.Handover;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>The settings of a <see cref="LeaderHandover"/>; each is described in <c>reference.conf</c>.</summary>
 internal sealed class HandoverOptions(ReplicaContext context)

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors.Handover;
 using Paxi.Actors.Logs;
 
 namespace Paxi.Actors.Replicas;

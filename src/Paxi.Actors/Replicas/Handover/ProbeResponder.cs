@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
-using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Handover;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Answers a leader's probes for a successor (see HandoverNote.cs). The answer waits for the journal, the learner and a

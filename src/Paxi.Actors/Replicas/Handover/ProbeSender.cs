@@ -1,7 +1,4 @@
-using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
-
-namespace Paxi.Actors.Handover;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>Sends a leader's probes for a successor (see HandoverNote.cs), with the slot that it must reach.</summary>
 internal sealed class ProbeSender(IHandoverHost host, ReplicaContext context, HandoverOptions options)

@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Handover;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>The phases of a leadership transfer. HandoverNote.cs describes the protocol.</summary>
 internal enum TransferPhase

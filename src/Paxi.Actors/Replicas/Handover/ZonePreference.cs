@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Handover;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Decides when the leader should move to a preferred zone: when a voter there has answered its probes for the stable

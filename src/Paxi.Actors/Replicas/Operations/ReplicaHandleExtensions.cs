@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Levels;
+using Paxi.Actors.Gateway;
 
 namespace Paxi.Actors.Replicas;
 

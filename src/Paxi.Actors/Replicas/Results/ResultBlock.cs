@@ -1,4 +1,4 @@
-using Paxi.Core.Requests;
+using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Replicas;
 

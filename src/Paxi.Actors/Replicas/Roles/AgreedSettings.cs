@@ -4,9 +4,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Replicas;
 

@@ -1,6 +1,5 @@
 using Paxi.Actors.Backups;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;

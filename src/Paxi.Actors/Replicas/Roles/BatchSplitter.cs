@@ -1,12 +1,10 @@
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Client.KeyLocks;
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Splits the gateway's batches by the objects that their commands access, and answers the commands that need no other

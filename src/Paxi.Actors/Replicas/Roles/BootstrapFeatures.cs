@@ -1,6 +1,6 @@
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// The commands that a cluster may use from its first epoch, without asking its voters. A new journal's ID records what

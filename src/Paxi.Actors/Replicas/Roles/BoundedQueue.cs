@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// A first-in, first-out queue that tracks the commands, bytes and age of its items against limits. Its owner decides

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>Tells the gateway that keys have changed, or that the timer of its watches has fired.</summary>
 internal sealed record WatchSignal(string Name) : INoSerializationVerificationNeeded

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Makes the gateway ask the voters once for the feature level of write limits. The sender repeats it until it gets

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// The replicas that will become voters as soon as they have caught up, according to the last check of a membership

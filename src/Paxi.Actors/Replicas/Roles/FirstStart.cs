@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Epochs;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// The startup options of a replica whose journal has no epoch in which it may act. Such a replica waits until it is

@@ -1,8 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Roles;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Queues requests until it is known which replica serves them: at most 16,384 commands and 64 MiB, for up to 2 s.

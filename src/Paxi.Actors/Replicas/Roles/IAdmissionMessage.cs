@@ -1,6 +1,6 @@
 using Paxi.Actors.Gateway;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>A message that the gateway passes to its <see cref="AdmissionFilter"/>.</summary>
 internal interface IAdmissionMessage;

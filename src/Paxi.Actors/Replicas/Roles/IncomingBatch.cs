@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// The destination of the reply to a block: a client of this replica, or the gateway that forwarded the block.

@@ -5,7 +5,6 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Replicas;
 

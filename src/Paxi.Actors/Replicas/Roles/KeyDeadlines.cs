@@ -2,11 +2,8 @@ using Akka.Actor;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 // A key never expires early. A replica starts the countdown when it has executed or restored the decided state, which
 // is after the write or renewal was sent. It waits for the time to live plus the allowed drift, on its monotonic clock.

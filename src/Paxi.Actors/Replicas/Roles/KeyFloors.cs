@@ -1,8 +1,5 @@
-using Paxi.Actors.Roles;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
-using Paxi.Shared;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Replicas;
 

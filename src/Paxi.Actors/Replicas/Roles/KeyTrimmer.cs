@@ -1,10 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.Roles;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Actors.Replicas;
 

@@ -1,6 +1,6 @@
-using Paxi.Core.Commands;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Keeps the log from a replica that could not execute it. Each envelope has a fingerprint, which is a hash of the

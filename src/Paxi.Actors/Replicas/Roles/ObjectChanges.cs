@@ -1,11 +1,6 @@
-using Paxi.Actors.Roles;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Index;
-using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;
 

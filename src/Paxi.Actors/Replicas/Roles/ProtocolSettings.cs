@@ -1,6 +1,6 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Paxi.Remoting.Configuration;
+using Paxi.Actors.Configuration;
 
 namespace Paxi.Actors.Replicas;
 

@@ -1,7 +1,7 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Says whether keys can change without this replica hearing of it, so that watches and local reads are marked as

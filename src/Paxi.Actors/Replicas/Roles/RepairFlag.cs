@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Set while the journal lacks decided state and is being repaired. The learner sets it and the epochs actor reads it.

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>The term and the revision of a replica, which its host reads without a message. Thread-safe.</summary>
 internal sealed class ReplicaPosition

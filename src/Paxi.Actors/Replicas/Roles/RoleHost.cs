@@ -1,8 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>The actor services that a role's components use. Timer messages arrive in the actor's mailbox.</summary>
 internal interface IRoleHost

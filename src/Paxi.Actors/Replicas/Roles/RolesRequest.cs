@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Wraps a request to the replica that its roles answer. Roles lose their mailboxes when an epoch ends, which with

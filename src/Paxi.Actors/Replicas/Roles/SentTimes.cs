@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>The send times of the latest requests by number, so that a reply gives the round-trip time.</summary>
 /// <param name="first">

@@ -1,13 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Gateway;
-using Paxi.Actors.Replicas;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>A signal to the gateway's <see cref="StoreAdmission"/>, which proposes the maintenance commands.</summary>
 internal sealed record StoreSignal(string Name) : IAdmissionMessage, INoSerializationVerificationNeeded

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// The memory usage of a replica's data: its key-value stores (one, or one for each group) and its protocol's tables.

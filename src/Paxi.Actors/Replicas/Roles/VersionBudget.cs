@@ -1,7 +1,7 @@
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Roles;
+namespace Paxi.Actors.Replicas;
 
 // Near the budget for old versions, a write keeps only its key's new value, and above it the replicas drop the old
 // versions of other keys too. That changes no revision, and works in a full store.

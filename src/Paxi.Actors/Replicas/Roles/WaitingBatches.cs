@@ -1,7 +1,6 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.Roles;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Batches that wait for a slot, and are joined when they get one; bounded in commands, bytes and time. While the

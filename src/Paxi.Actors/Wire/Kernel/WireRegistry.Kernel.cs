@@ -1,8 +1,6 @@
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.KeyGenerations;
-using Paxi.Actors.Epochs.Messages;
 using Paxi.Actors.Gateway;
-using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Wire;

@@ -1,7 +1,7 @@
 using Paxi.Actors.Journal;
 using ScottPlot;
 
-namespace Paxi.Bench.Reports.Charts;
+namespace Paxi.Bench.Reports;
 
 /// <summary>A line of a chart. Values that are not finite leave a gap.</summary>
 /// <param name="Name">The label at the end of the line; empty for none.</param>

@@ -2,7 +2,7 @@ using System.Text;
 using Paxi.TestKit.Linearizability;
 using ScottPlot;
 
-namespace Paxi.Bench.Reports.Charts;
+namespace Paxi.Bench.Reports;
 
 /// <summary>The font for chart layout. Browsers need not have it: pages scale their own to the same width.</summary>
 internal static class ChartFont

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
-namespace Paxi.Bench.Reports.Charts;
+namespace Paxi.Bench.Reports;
 
 /// <summary>Adapts ScottPlot's SVG for embedding: unique IDs, the page's font and rounded coordinates.</summary>
 internal static partial class ChartSvg

@@ -1,6 +1,6 @@
-using Paxi.Bench.Runs;
+using Paxi.Bench.Measurement;
 
-namespace Paxi.Bench.Reports.Charts;
+namespace Paxi.Bench.Reports;
 
 /// <summary>Several seconds merged into one point, for runs with more seconds than a chart has pixels.</summary>
 /// <param name="At">The midpoint, in seconds.</param>

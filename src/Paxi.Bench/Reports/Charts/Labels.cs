@@ -1,6 +1,6 @@
 using ScottPlot;
 
-namespace Paxi.Bench.Reports.Charts;
+namespace Paxi.Bench.Reports;
 
 /// <summary>A text beside a point of the chart.</summary>
 /// <param name="X">Position on the axis.</param>

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Paxi.Bench.Reports.Charts;
+namespace Paxi.Bench.Reports;
 
 /// <summary>A chart colour and its replacement in the dark theme, both as upper-case <c>#RRGGBB</c>.</summary>
 internal sealed record Ink(string Name, string Light, string Dark)

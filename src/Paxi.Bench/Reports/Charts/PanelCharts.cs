@@ -1,7 +1,7 @@
 using System.Globalization;
 using Alignment = ScottPlot.Alignment;
 
-namespace Paxi.Bench.Reports.Charts;
+namespace Paxi.Bench.Reports;
 
 /// <param name="Value">Returns the value for a panel index and a row or x index; null if there is none.</param>
 internal sealed record PanelSeries(string Name, Ink Ink, Func<int, int, double?> Value);

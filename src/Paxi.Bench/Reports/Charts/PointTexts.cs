@@ -1,6 +1,6 @@
 using Alignment = ScottPlot.Alignment;
 
-namespace Paxi.Bench.Reports.Charts;
+namespace Paxi.Bench.Reports;
 
 /// <summary>Places labels that overlap no line or label, and omits the rest. Add the important ones first.</summary>
 /// <param name="lines">All lines of the chart, in the units of the axes.</param>

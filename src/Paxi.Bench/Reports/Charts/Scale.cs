@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Paxi.Bench.Reports.Charts;
+namespace Paxi.Bench.Reports;
 
 /// <summary>An axis: its ticks, and the mapping from values to the positions that ScottPlot draws.</summary>
 /// <param name="Label">The quantity and its unit.</param>

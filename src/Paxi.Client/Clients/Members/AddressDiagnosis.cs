@@ -1,8 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Remoting.Transport.Admission;
+using Paxi.Actors.Remoting;
 
-namespace Paxi.Client.Members;
+namespace Paxi.Actors.Clients;
 
 /// <summary>Explains why no replica has answered a new client. Only the client actor uses it.</summary>
 internal sealed class AddressDiagnosis(AddressProbe probe, ILoggingAdapter log)

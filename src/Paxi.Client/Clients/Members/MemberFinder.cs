@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Remote;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Remoting;
 
-namespace Paxi.Client.Members;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Finds the members of a client's cluster, and sends its parent a <see cref="MemberList"/> whenever they change.

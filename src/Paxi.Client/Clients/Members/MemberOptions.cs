@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Configuration;
 
-namespace Paxi.Client.Members;
+namespace Paxi.Actors.Clients;
 
 /// <summary>How a client finds the members of its cluster.</summary>
 internal sealed record MemberOptions

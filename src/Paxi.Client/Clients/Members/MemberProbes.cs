@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using Akka.Actor;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Remoting;
 
-namespace Paxi.Client.Members;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The requests of <see cref="MemberFinder"/>. Each uses the client's TLS settings, needs at most one permission

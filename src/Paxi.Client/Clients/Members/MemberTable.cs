@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Remoting;
 
-namespace Paxi.Client.Members;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// What a client knows about its cluster's addresses, and the list of replicas that follows from it. An announced

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 
-namespace Paxi.Client.Members;
+namespace Paxi.Actors.Clients;
 
 /// <summary>The transport of a client whose replicas change. Only the client actor uses it.</summary>
 internal sealed class MemberTransport : IClientTransport

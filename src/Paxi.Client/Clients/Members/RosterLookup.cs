@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Discovery;
-using Paxi.Remoting.Transport.ActorPaths;
+using Paxi.Actors.Discovery;
+using Paxi.Actors.Remoting;
 
-namespace Paxi.Client.Members;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Finds the actor that describes a cluster, in a server or in an application. The client and the <c>paxi</c> command

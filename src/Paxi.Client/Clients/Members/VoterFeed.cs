@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Remoting.Discovery;
+using Paxi.Actors.Discovery;
 
-namespace Paxi.Client.Members;
+namespace Paxi.Actors.Clients;
 
 /// <summary>Passes the voters in a replica's address book to the client in its actor system. Thread-safe.</summary>
 internal sealed class VoterFeed

@@ -1,4 +1,4 @@
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>What the client knows about the latest attempt of a command in flight.</summary>
 internal enum AttemptState : byte

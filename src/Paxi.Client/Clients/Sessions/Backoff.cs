@@ -1,4 +1,4 @@
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The pause of a session after a refusal. It doubles with each pause in a row, up to the retry interval. Times are

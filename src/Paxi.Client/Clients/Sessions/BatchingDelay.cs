@@ -1,4 +1,6 @@
-namespace Paxi.Client.Sessions;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Decides whether queued commands wait to be batched with more. A message costs both sides as much as dozens of
@@ -28,7 +30,7 @@ internal sealed class BatchingDelay
     public long Until { get; private set; } = long.MaxValue;
 
     public void OnQueued(PendingCommand command) =>
-        _expectsNext = command.Command is Actors.Store.StoreCommand { IsFollowed: true };
+        _expectsNext = command.Command is StoreCommand { IsFollowed: true };
 
     /// <summary>Notes how many commands are queued or in flight.</summary>
     public void RecordLoad(int commands) => _load = Math.Max(_load, commands);

@@ -1,11 +1,8 @@
 using System.Collections.Immutable;
-using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Core.Commands;
-using Paxi.Core.Requests;
+using Paxi.Actors.Store;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>Collects commands of a session into a block, sends it as one request, and records the attempt.</summary>
 internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IRequestSink sink)

@@ -1,7 +1,6 @@
-using Paxi.Actors.Clients;
-using Paxi.Remoting.Scheduling;
+using Paxi.Actors.Scheduling;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Runs asynchronous calls of a <see cref="PaxiClient"/> for a synchronous caller. Inside, the client blocks the

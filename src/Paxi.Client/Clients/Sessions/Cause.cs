@@ -1,6 +1,4 @@
-using Paxi.Actors.Clients;
-
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>A reason why a command does not succeed: its kind for programs, and its text for people.</summary>
 internal sealed record Cause(FailureKind Kind, string Text)

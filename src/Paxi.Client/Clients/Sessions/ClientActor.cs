@@ -4,15 +4,11 @@ using Akka.Event;
 using Akka.Remote;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Client.Members;
-using Paxi.Client.Sessions;
-using Paxi.Core.Requests;
-using Paxi.Remoting.Messages;
-using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Clients;
 

@@ -2,10 +2,9 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Dispatch;
-using Paxi.Actors.Clients;
-using Paxi.Remoting.Scheduling;
+using Paxi.Actors.Scheduling;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The queue through which threads hand commands to the client actor. A command that finds the queue empty wakes the

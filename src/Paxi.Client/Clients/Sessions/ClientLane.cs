@@ -1,7 +1,6 @@
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The kinds of commands that must not wait for each other in a client. While the ordinary commands have a backlog,

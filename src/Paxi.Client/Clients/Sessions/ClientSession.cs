@@ -1,11 +1,8 @@
-using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Requests;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 // The path of a write:
 //

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Clients;
 

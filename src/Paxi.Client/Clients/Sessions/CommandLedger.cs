@@ -1,7 +1,6 @@
-using Paxi.Actors.Clients;
-using Paxi.Remoting.Transport.Connections;
+using Paxi.Actors.Remoting;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>Accounts for the commands of a session, from their acceptance until they end with one reply.</summary>
 internal sealed class CommandLedger(IRequestSink sink)

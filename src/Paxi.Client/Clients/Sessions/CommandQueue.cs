@@ -1,4 +1,4 @@
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The commands of a session that have no sequence number yet. They are sent in order, except that small ones overtake

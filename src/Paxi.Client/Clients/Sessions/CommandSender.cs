@@ -1,6 +1,4 @@
-using Paxi.Actors.Clients;
-
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Sends the commands of a session, and sends them again on evidence of their loss. It never ends a command or

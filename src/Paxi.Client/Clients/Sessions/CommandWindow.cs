@@ -1,7 +1,6 @@
-using Paxi.Actors.Clients;
-using Paxi.Shared;
+using Paxi.Actors.Commands;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The commands of a session that are in flight, in a ring indexed by sequence number. The window spans from the lowest

@@ -1,8 +1,6 @@
-using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The commands that carry out a write with a <see cref="Put.TimeToLive"/>, because the store knows only leases. It

@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Paxi.Actors.Clients;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>A child of the client actor that runs one <see cref="ExpiringWrite"/>, and answers its sender.</summary>
 internal sealed class ExpiringWriteActor(ExpiringWrite write, IActorRef asker) : UntypedActor

@@ -1,7 +1,6 @@
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 // If the protocol has one leader, the client sends its writes to that leader. In other protocols, and for watches and
 // any or quorum reads, it leaves its zone only while no replica there serves it.

@@ -1,7 +1,4 @@
-using Paxi.Actors;
-using Paxi.Actors.Clients;
-
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>The services of the client actor that a session uses.</summary>
 internal interface IRequestSink

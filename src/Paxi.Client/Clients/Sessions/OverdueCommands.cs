@@ -1,4 +1,4 @@
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Finds the losses that nobody reports, such as those at a frozen replica, without adding load to a slow cluster. Of

@@ -1,13 +1,11 @@
 using System.Diagnostics;
 using Akka.Actor;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// A command that the client has accepted, together with its waiting caller. It completes once. After it is handed to

@@ -1,8 +1,6 @@
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Core.Requests;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Handles the requests that a replica has refused, for example because it is overloaded or knows no leader. A refusal

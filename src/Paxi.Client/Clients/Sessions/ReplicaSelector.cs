@@ -1,8 +1,6 @@
-using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Chooses the replica that a session asks. A session follows the leader if there is one. Otherwise it stays in its

@@ -1,4 +1,4 @@
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Records when the requests of a session got results. A request is waiting in a queue, and not overdue, for as long as

@@ -1,4 +1,4 @@
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Decides how long a session waits for a reply, and when it tries the next replica. Times are ticks of the monotonic

@@ -1,10 +1,8 @@
 using System.Text;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Core.Commands;
-using Paxi.Core.Requests;
+using Paxi.Actors.Store;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Applies the results that replicas send for a session's commands. Most results complete their command. The others

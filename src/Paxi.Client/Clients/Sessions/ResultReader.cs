@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>Reads the results of a <see cref="ClientReplies"/>. Call <see cref="Next"/> before each one.</summary>
 internal ref struct ResultReader(ClientReplies replies)

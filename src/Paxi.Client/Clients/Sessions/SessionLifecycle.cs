@@ -1,8 +1,6 @@
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.StateMachines;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The ID of a session, and whether the replicas know it. A session for reads outside the log is always open.

@@ -1,4 +1,4 @@
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The replicas that a client may be unable to reach. A leader behind a cut link is still named by its followers, which

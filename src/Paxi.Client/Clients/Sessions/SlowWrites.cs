@@ -1,4 +1,4 @@
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Waits for the slow writes of a session that belongs to one replica, as in <c>dynamo</c>. Any command that goes to

@@ -1,9 +1,7 @@
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.Sessions;
+namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// Handles the first use of a <see cref="StoreCommand"/>. If a gateway refuses it because not every voter has agreed to

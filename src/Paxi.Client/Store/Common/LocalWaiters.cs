@@ -1,4 +1,4 @@
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Orders the waiters of one client for each lock as the store orders their keys. A waiter cannot get the lock while

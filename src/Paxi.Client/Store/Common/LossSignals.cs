@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Cancels the tokens of lost leases. Their callbacks, which include linked tokens, run on dedicated threads. On the

@@ -1,6 +1,6 @@
-using Paxi.Remoting.Scheduling;
+using Paxi.Actors.Scheduling;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// A time provider that reads the <see cref="MachineClock"/>, so that the time during which the machine is suspended

@@ -1,11 +1,8 @@
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 // Scans without a total order. A vpaxos replica has only its own zone's values, so it reads a local page with other
 // keys as a complete one. A paxos_groups replica that is not in every group does so for every local page.

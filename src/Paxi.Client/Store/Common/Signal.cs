@@ -1,6 +1,6 @@
-using Paxi.Client.Sessions;
+using Paxi.Actors.Clients;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>Wakes one waiter. If it is set while there is no waiter, the next wait ends immediately.</summary>
 internal sealed class Signal(TimeProvider time)

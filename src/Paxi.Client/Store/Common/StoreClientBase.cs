@@ -1,11 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Sends store commands, retries them, and turns failures into exceptions. Watches, leases and scans are built on it.

@@ -1,6 +1,4 @@
 using Paxi.Actors.Clients;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 

@@ -1,11 +1,7 @@
 using System.Text;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
-using Paxi.Client.Locks;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// A lock or leadership in a single key. The client renews it, and signals its loss, as it does for a lease.

@@ -1,9 +1,7 @@
 using System.Text;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 // If someone deletes the record, a new contender acquires at once and the old holder's IsHeld becomes false. It is true
 // again for both if the successor gets a lower fence. If someone overwrites the record with a value that sorts lower,

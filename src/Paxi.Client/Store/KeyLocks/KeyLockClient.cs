@@ -2,13 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Client.Locks;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 /// <summary>The locks and elections of one client on a protocol without a total order. Thread-safe.</summary>
 internal sealed class KeyLockClient

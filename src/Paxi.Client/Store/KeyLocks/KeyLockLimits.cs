@@ -1,7 +1,4 @@
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The limits that the store puts on leases and values, applied by the client to locks in single keys.

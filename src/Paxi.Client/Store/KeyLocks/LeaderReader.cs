@@ -1,7 +1,6 @@
 using Paxi.Actors.Commands;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 // In a leader's entry, CreateRevision is the fencing token, Version counts its values, and ModRevision and Lease are 0.
 

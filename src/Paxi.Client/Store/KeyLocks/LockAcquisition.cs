@@ -1,9 +1,6 @@
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Shared;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 /// <summary>How long an acquisition waits when the lock is not free.</summary>
 internal enum LockWait : byte

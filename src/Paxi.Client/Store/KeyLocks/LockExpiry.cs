@@ -1,8 +1,6 @@
 using System.Text;
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The command with which a replica releases the lock of a dead holder. It is an ordinary <see cref="Conditional"/>,

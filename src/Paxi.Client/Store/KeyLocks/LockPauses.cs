@@ -1,9 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Waits for the pauses of one lock operation. While they await a lock, a watch ends them when it is released. The

@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// One step of a lock operation: a pause, or commands that are sent together. The logic is written as iterators of

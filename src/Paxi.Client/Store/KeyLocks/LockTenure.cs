@@ -1,9 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 /// <summary>The commands of one holder, from its acquisition to its release. Thread-safe.</summary>
 internal sealed class LockTenure(KeyLock keyLock, LockClock clock, LockRecord first) : IKeyLease

@@ -1,9 +1,7 @@
 using System.Text;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 // A dead waiter can keep others from the free lock for up to 2 s.
 

@@ -1,7 +1,6 @@
 using Paxi.Actors.Commands;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.KeyLocks;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Imports a saved <see cref="LockRecord"/> if its key is absent or holds an earlier, released record. An absent key

@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>The holder's handle of a lease that this client renews.</summary>
 internal sealed class HeldLease(StoreClientBase store, LeaseRenewer renewer, LeaseState state) : ILease

@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>A lease that the store does not know: its holder renews it by writing a key. Thread-safe.</summary>
 internal interface IKeyLease

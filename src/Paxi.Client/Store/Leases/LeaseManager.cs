@@ -1,8 +1,6 @@
 using System.Security.Cryptography;
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>Creates the leases of a client, and hands them to its <see cref="LeaseRenewer"/>.</summary>
 internal sealed class LeaseManager(StoreClientBase store)

@@ -1,8 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Renews all leases of a client in batches, and reports lost ones. Each lease has one due time: for its next renewal

@@ -1,9 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 // The store learns of a single-key lease from its first put, so it cannot tell that a delayed one comes after the lease
 // has ended. The client therefore reads the revisions of all keys that the command writes, then checks that it still

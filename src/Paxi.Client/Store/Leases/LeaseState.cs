@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// What the <see cref="LeaseRenewer"/> knows of one lease. Only the renewer changes it, under its lock. Times are ticks

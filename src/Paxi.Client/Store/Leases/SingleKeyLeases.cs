@@ -1,11 +1,8 @@
 using System.Collections.Concurrent;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The leases of a client where each key has its own log (<see cref="KeyLeases"/>). Granting one writes nothing. The

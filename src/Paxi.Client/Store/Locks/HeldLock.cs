@@ -1,10 +1,7 @@
 using System.Text;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
 
-namespace Paxi.Client.Locks;
+namespace Paxi.Actors.Store;
 
 /// <summary>A held lock or leadership. It has its own lease, so revoking that lease always removes its key.</summary>
 internal sealed class HeldLock : IClientLock

@@ -1,7 +1,4 @@
-using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-
-namespace Paxi.Client.Locks;
+namespace Paxi.Actors.Store;
 
 /// <summary>What both kinds of the client's own locks offer beyond the public interfaces.</summary>
 internal interface IClientLock : ILeadership

@@ -1,5 +1,3 @@
-using Paxi.Core.Commands;
-
 namespace Paxi.Actors.Store;
 
 /// <summary>A lock that this client holds through a dedicated lease. Disposing of it releases the lock.</summary>

@@ -1,4 +1,4 @@
-namespace Paxi.Client.Locks;
+namespace Paxi.Actors.Store;
 
 /// <summary>Identifies one acquisition of a lock, so that any client can renew or release it.</summary>
 /// <param name="Holder">The ID of the lock's lease or, without a total order, the holder in its record.</param>

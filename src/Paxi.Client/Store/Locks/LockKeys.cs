@@ -1,9 +1,6 @@
 using System.Runtime.CompilerServices;
-using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.Locks;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The keys of one lock or election, with the same layout as in etcd: <c>name/&lt;lease&gt;</c>. The key that was

@@ -1,10 +1,7 @@
 using System.Text;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
 
-namespace Paxi.Client.Locks;
+namespace Paxi.Actors.Store;
 
 // The key of the acquisition is named after its ID, so a repeated attempt finds the key of an earlier one. It then
 // shares that key's place in the queue, its fence and its lease.

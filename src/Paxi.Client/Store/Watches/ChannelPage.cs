@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>All changes of one watched range from <paramref name="Start"/> up to <paramref name="End"/>.</summary>
 /// <param name="Bytes">The approximate memory that the changes take.</param>

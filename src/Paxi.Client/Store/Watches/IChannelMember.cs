@@ -1,4 +1,4 @@
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>A watch, as its channel sees it. A call may still arrive after the watch has left the channel.</summary>
 internal interface IChannelMember

@@ -1,11 +1,8 @@
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 // Watches of wankeeper and vpaxos skip more changes, and report that as gaps. A vpaxos watch repeats a complete scan,
 // so it suits only a few small ranges.

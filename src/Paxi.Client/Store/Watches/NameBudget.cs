@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
 using Paxi.Actors.Clients;
-using Paxi.Client.Sessions;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Bounds the memory for the key names that watches keep where each key has its own log. Large watches may grow only

@@ -1,7 +1,4 @@
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Counts the current page of a watch's initial state among the buffers of all watches. While those are full, the watch

@@ -1,9 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Reads for a watch where each key has its own log, so the cursor is a position in one replica's change feed. A

@@ -1,8 +1,7 @@
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>Reads for a watch where the protocol has a total order, so the cursor is valid at every replica.</summary>
 internal sealed class TotalOrderWatchReader(

@@ -1,7 +1,6 @@
-using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
+using Paxi.Actors.Clients;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Hands the changes of a key range to one listener. While the watch is up to date, it is in a channel, which fills its

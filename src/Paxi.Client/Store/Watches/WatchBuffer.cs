@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>The batches of one watch that its listener has not taken yet. Not thread-safe.</summary>
 internal sealed class WatchBuffer(WatchBounds bounds)

@@ -1,9 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// A long poll that a group of watches share: a replica holds one read until there are changes. That replica may lag,

@@ -1,7 +1,4 @@
-using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Assigns the watches of a client that are up to date to <see cref="WatchChannel"/>s. Watches of the same range

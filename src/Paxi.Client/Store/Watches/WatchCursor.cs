@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>A watch's position in the history: the first change that it has not read yet.</summary>
 /// <param name="Index">

@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>A snapshot of the watches that one <see cref="ReadChanges"/> serves.</summary>
 internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<IChannelMember>> watches, bool wantsPrevious)

@@ -1,8 +1,6 @@
 using System.Runtime.CompilerServices;
-using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
 
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 // Each class of a watch uses only those after it:
 //

@@ -1,5 +1,3 @@
-using Paxi.Client.WatchesAndLeases;
-
 namespace Paxi.Actors.Store;
 
 /// <summary>Where a watch starts and what it reports.</summary>

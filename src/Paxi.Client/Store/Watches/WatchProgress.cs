@@ -1,4 +1,4 @@
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>Lets a listener ask its watch for a batch that reports progress, and see whether it is stuck.</summary>
 internal sealed class WatchProgress

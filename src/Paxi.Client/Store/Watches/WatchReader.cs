@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The algorithm of a watch for one kind of protocol: it turns pages of changes into buffered batches, and moves the

@@ -1,6 +1,4 @@
-using Paxi.Actors.Store;
-
-namespace Paxi.Client.WatchesAndLeases;
+namespace Paxi.Actors.Store;
 
 // A watch does not know the revision floor, so it may report a gap at a key's first revision above the floor, and
 // while the replicas have different floors. Of several values that were written in one slot, only the last shows its

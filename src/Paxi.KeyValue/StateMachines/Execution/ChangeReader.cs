@@ -1,8 +1,6 @@
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Executes <see cref="ReadChanges"/>, which reads one page of the history for a watch.</summary>
 internal static class ChangeReader

@@ -1,14 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Unicode;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Core.StateMachines;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Evaluates and validates a transaction before any of its operations is executed.</summary>
 internal static class Conditions

@@ -1,8 +1,6 @@
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Finds the oldest or newest key of a range without visiting the range, which is what each waiter of a lock asks for.

@@ -1,11 +1,7 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Executes <see cref="RestoreEntries"/>, which imports keys with their original revisions.</summary>
 internal static class EntryRestorer

@@ -1,7 +1,6 @@
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Keeps fencing tokens above those of erased and lost locks. A client chooses its token above that of the record that

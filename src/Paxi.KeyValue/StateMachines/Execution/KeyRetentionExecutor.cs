@@ -1,10 +1,8 @@
 using System.Buffers;
 using Paxi.Actors.Store;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>The counterpart of <see cref="MaintenanceExecutor"/> where each key has its own log.</summary>
 /// <param name="configuredVersions">The setting <c>store.max-versions</c>.</param>

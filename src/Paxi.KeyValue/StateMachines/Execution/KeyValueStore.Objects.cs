@@ -3,11 +3,6 @@ using System.Text.Unicode;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.StateMachines;
-using Paxi.KeyValue.Execution;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,10 +1,6 @@
 using System.Buffers;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Execution;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
-using Paxi.Shared;
 
 namespace Paxi.Actors.StateMachines;
 

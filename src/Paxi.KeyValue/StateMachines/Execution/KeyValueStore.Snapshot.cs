@@ -1,7 +1,6 @@
 using System.Buffers;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Snapshots;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,9 +1,6 @@
 using System.Buffers;
-using Paxi.Core.Commands;
-using Paxi.Core.StateMachines;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Execution;
-using Paxi.KeyValue.Index;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -1,10 +1,6 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Leases;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Executes the lease commands. The countdown of a lease starts at a tick after its grant or renewal, because that tick

@@ -1,9 +1,6 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Executes the commands that limit the history and old versions, or bump the revision.</summary>
 internal sealed class MaintenanceExecutor(KeyValueStore owner, MvccStore store, LeaseExecutor leases, WorkBudget budget)

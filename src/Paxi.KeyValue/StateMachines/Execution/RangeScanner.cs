@@ -1,10 +1,7 @@
 using System.Text.Unicode;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Executes a <see cref="Scan"/>.</summary>
 internal sealed class RangeScanner(MvccStore store, WorkBudget budget)

@@ -1,6 +1,6 @@
 using Paxi.Actors.Store;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Finds a key that two operations of one branch write, in a transaction that is too long to compare every pair.

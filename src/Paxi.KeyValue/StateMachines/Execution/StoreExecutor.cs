@@ -1,12 +1,9 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Executes a <see cref="StoreCommand"/> and encodes its result as described in <see cref="StoreResultReader"/>. A

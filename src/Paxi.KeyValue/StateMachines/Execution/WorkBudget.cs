@@ -1,12 +1,7 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Execution;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Writes the current command's result, and limits its size and the number of visited keys.</summary>
 internal sealed class WorkBudget(MvccStore store)

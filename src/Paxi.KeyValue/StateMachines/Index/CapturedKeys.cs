@@ -1,10 +1,9 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Paxi.Actors.StateMachines;
-using Paxi.Core.Wire;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// A point-in-time snapshot of the keys that is read while the store keeps changing. It captures the key order and

@@ -1,9 +1,8 @@
 using System.Buffers;
 using System.Numerics;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>The metadata of a key. All fields are 0 for an absent key.</summary>
 internal readonly record struct KeyMetadata(long Create, long Mod, long Version, long Lease)

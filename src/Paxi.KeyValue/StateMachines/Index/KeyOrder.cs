@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The key numbers of a table, sorted by the unsigned bytes of the keys and stored in blocks. It changes only when a

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Stores each key with its versions in one block of <see cref="Slabs"/>: a <see cref="Head"/>, the key, free space,

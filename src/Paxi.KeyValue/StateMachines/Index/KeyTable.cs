@@ -1,6 +1,4 @@
-using Paxi.Core.StateMachines;
-
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// A hash table of keys and their versions, which are stored in <see cref="KeyRecords"/>. It grows by a bucket or two

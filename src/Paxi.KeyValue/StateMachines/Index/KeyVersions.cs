@@ -1,6 +1,6 @@
-using Paxi.Core.Wire;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The versions of one key that are too long for <see cref="PackedVersions"/>, in a ring buffer that grows up to the

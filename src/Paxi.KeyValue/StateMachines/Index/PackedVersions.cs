@@ -1,6 +1,6 @@
-using Paxi.Core.Wire;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The versions of one key stored contiguously, newest first: <c>(length varint, value)*</c>. Nearly every key uses

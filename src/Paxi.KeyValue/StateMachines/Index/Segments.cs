@@ -1,4 +1,4 @@
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>An unbounded array. Its segments are allocated on first write, so growing copies no elements.</summary>
 internal sealed class Segments<T>

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// A slab allocator for small blocks of bytes, in arrays of 64 KiB. Millions of long-lived objects would cause garbage

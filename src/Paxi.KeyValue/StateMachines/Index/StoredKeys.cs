@@ -1,10 +1,9 @@
 using System.Buffers;
-using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The keys of a store with their versions, indexed by hash and by order, and their total size. No call pauses to

@@ -1,7 +1,7 @@
 using System.Buffers;
-using Paxi.Core.Wire;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// A view of one key's versions, which are packed, in a ring, or absent. It is valid until the next change.

@@ -1,8 +1,7 @@
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.StateMachines;
 
-namespace Paxi.KeyValue.Index;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Reads the versions of a key, and keeps as many of the newest as the limits allow.</summary>
 internal sealed class VersionsReader(int maxVersions)

@@ -1,6 +1,4 @@
-using Paxi.KeyValue.Index;
-
-namespace Paxi.KeyValue.Leases;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// An indexed heap of lease numbers, ordered by deadline and ID, from which any lease can be removed.

@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Index;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 
-namespace Paxi.KeyValue.Leases;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>A lease; times are in units of 100 ns.</summary>
 /// <param name="Deadline">The expiry time on the lease clock, or 0 until a tick starts its countdown.</param>

@@ -1,8 +1,7 @@
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Index;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// One change of one key, encoded as in the <see cref="ChangeLog"/>, in a snapshot and in a result.

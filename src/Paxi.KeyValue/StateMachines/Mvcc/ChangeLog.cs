@@ -1,8 +1,6 @@
 using Paxi.Actors.Wire;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Index;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The changes of the history, stored contiguously with length prefixes in large arrays. They are numbered from 1, but

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
-using Paxi.KeyValue.Index;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The changes since the oldest revision. Each change holds the key's previous state and links to its previous change,

@@ -1,10 +1,8 @@
 using System.Buffers;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The limits that an operator has set, where each key has its own log. They are the state of the object

@@ -1,13 +1,10 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.StateMachines;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Index;
-using Paxi.Shared;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 // A key that was last written before revisions were enabled shows revision 0, until a transaction or GetEntryAsync
 // gives it revision 1.

@@ -1,11 +1,7 @@
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Leases;
-using Paxi.Shared;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The state of a store with revisions (MVCC). Every write goes through this class and belongs to the next revision

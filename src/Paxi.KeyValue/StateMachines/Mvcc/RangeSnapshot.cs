@@ -1,8 +1,6 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Index;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>A key with its newest value, and its lease or 0.</summary>
 internal readonly record struct RangeSnapshotEntry(string Key, ReadOnlyMemory<byte> Value, long Lease);

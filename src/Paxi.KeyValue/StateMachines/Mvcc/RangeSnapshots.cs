@@ -1,6 +1,6 @@
 using Paxi.Actors.Store;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>A store's open point-in-time views (<see cref="RangeSnapshot"/>), which share one memory limit.</summary>
 internal sealed class RangeSnapshots(MvccStore store)

@@ -1,7 +1,6 @@
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Index;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// A reference to a state of a key: either the number of a current key, or a change whose previous state it is.

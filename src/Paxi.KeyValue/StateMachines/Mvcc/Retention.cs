@@ -1,8 +1,7 @@
-using Paxi.Core.Commands;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Index;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Mvcc;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// The replicated limits on old versions of keys, and the progress of trimming to them. The commands of

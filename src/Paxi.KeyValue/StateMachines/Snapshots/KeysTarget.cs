@@ -1,10 +1,7 @@
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.StateMachines;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Snapshots;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Reads the snapshot of a key-value store.</summary>
 /// <param name="maxVersions">How many versions of a key are kept.</param>

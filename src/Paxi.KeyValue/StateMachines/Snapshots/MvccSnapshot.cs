@@ -1,11 +1,7 @@
 using System.Buffers;
-using Paxi.Actors.StateMachines;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Leases;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.Wire;
 
-namespace Paxi.KeyValue.Snapshots;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// A point-in-time snapshot of a store with revisions, which is read while the store keeps changing. It starts like a

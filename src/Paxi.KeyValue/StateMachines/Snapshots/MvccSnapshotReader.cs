@@ -1,11 +1,7 @@
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.StateMachines;
-using Paxi.KeyValue.Index;
-using Paxi.KeyValue.Leases;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Snapshots;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>Reads the items of an <see cref="MvccSnapshot"/> that follow its mark.</summary>
 internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)

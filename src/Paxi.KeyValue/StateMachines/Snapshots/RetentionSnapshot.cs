@@ -1,12 +1,8 @@
 using System.Buffers;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Core.StateMachines;
-using Paxi.Core.Wire;
-using Paxi.KeyValue.Mvcc;
 
-namespace Paxi.KeyValue.Snapshots;
+namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Form 3 of the store's snapshot: the <see cref="Retention"/>, followed by a complete snapshot of an earlier form. It

@@ -1,7 +1,7 @@
 using Paxi.Node.Diagnosis;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>Warns of the voters whose old machines could stop a restored cluster (see ForeignPeers.cs).</summary>
 internal static class AbsentVoters

@@ -1,7 +1,6 @@
 using System.CommandLine;
-using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>The weakest copy that the user of <c>backup</c> or <c>export</c> accepts.</summary>
 internal enum BackupConsistency

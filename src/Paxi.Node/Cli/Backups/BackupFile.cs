@@ -3,7 +3,7 @@ using Paxi.Actors.Journal;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// The destination of a backup or an export: standard output, or a private file. A backup ends with its checksum. An

@@ -2,13 +2,11 @@ using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.Text.Json;
 using Paxi.Actors.Clients;
-using Paxi.Client.Sessions;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>backup</c> and <c>restore</c>: an <see cref="ExportFile"/> of all keys with a checksum, from and into any
@@ -302,7 +300,7 @@ internal static class BackupSubcommands
             _ => SendAsync(new Set(entry.Key, entry.Value)),
         };
 
-        Task<Reply> SendAsync(Actors.Clients.Command command) => RepeatedWrite.SendAsync(
+        Task<Reply> SendAsync(Paxi.Actors.Clients.Command command) => RepeatedWrite.SendAsync(
             () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation);
 
         int Stopped(Reply reply)

@@ -1,18 +1,17 @@
 using System.Diagnostics;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Client.Sessions;
+using Paxi.Actors.Store;
 using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
-using Paxi.Shared;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// A cluster's floors: the lower bounds of new revisions and fencing tokens (see ClockFloor.cs). A backup saves them,

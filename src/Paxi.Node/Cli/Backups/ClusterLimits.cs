@@ -1,9 +1,8 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>The quota and retention in a backup. A restore never sets them, because the machines may differ.</summary>
 internal static class ClusterLimits

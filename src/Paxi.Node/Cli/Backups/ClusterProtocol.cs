@@ -3,15 +3,11 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Protocols.WPaxos;
-using Paxi.Shared;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>What a cluster runs. It is taken from the cluster's answers, not from a client's file.</summary>
 /// <param name="settings">The cluster's settings; null with a total order, where none of them matters here.</param>

@@ -2,13 +2,10 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Migration;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>Writes the keys and leases of an etcd snapshot to the cluster, for <c>paxi restore</c>.</summary>
 internal sealed class EtcdRestore(

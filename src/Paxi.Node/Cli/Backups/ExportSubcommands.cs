@@ -1,9 +1,8 @@
 using Paxi.Actors.Store;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>export</c>, and what the subcommands that read its files share.</summary>
 internal static class ExportSubcommands

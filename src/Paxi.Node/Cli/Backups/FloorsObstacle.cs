@@ -1,7 +1,7 @@
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 internal enum FloorsObstacleKind
 {

@@ -2,12 +2,10 @@ using System.CommandLine;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>paxi import</c>: writes the keys of an export file to the cluster.</summary>
 internal static class ImportSubcommand

@@ -1,11 +1,10 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
-using Paxi.Shared;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// Keeps a <see cref="RestoreMarker"/> in each Paxi.Persistence journal of a file until all keys are written. A query

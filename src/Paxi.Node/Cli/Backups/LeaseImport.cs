@@ -1,13 +1,10 @@
 using System.CommandLine;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// Writes the keys that had a lease. Each lease starts again with its full time to live and its ID, so a holder that

@@ -2,11 +2,10 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>Saves the keys of a running cluster, for <c>backup</c> and <c>export</c>.</summary>
 internal sealed class QuorumBackup(

@@ -3,13 +3,12 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
 using Paxi.Protocols;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>backup --read any</c> and <c>backup --data</c>. Both get a private copy of one replica's journal, replay it, and

@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>Says how to continue a restore that has stopped.</summary>
 internal static class RestoreAdvice

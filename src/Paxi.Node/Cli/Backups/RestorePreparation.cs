@@ -1,14 +1,10 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Node.Cli.Store;
-using Paxi.Node.Common;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
-using Paxi.Shared;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// Prepares a restore or an import, before the first key is written. It checks the file against the cluster, and moves

@@ -1,13 +1,12 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Quotas;
-using Paxi.Actors.Roles;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
-using Paxi.KeyValue.Mvcc;
+using Paxi.Actors.Gateway;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Node.Export;
 using Paxi.Node.Migration;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>Refuses a file that would not fit into an empty store (docs/operations/capacity.md).</summary>
 internal static class RestoreQuota

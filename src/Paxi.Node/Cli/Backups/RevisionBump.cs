@@ -1,12 +1,8 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 using Paxi.Node.Backups;
-using Paxi.Node.Cli.Store;
-using Paxi.Node.Common;
-using Paxi.Shared;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// Moves the revision to the <see cref="ClockFloor"/>: <c>bump-revision</c>, and the first step of <c>restore</c>.

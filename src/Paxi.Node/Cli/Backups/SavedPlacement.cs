@@ -1,11 +1,10 @@
 using System.Text.Json;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Node.Cli.Placements;
 using Paxi.Node.Export;
 using Paxi.Node.UnversionedApi;
-using Paxi.Remoting.Configuration;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>The placement in a backup. A restore never applies it, because the target may have other zones.</summary>
 internal sealed class SavedPlacement(Placement saved)

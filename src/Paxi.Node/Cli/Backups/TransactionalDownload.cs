@@ -4,14 +4,14 @@ using Paxi.Actors;
 using Paxi.Actors.Backups;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Node.Common;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
-using Paxi.Remoting.Security;
 
-namespace Paxi.Node.Cli.Backups;
+namespace Paxi.Node.Cli;
 
 /// <summary>Runs a <see cref="TransactionalBackup"/> over Akka.Remote, which every replica serves.</summary>
 /// <param name="client">Connected already. Only the replicas of its cluster take part.</param>

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Paxi.TestKit.Linearizability;
 
-namespace Paxi.Node.Cli.Checks;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>simulate</c> and <c>check</c>.</summary>
 internal static class CheckSubcommands

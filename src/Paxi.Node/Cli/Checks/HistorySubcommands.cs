@@ -4,12 +4,11 @@ using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Administration;
-using Paxi.Node.Cli.Screens;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli.Checks;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>history</c> and <c>consensus</c>: the versions of a key that each replica keeps in its own state.

@@ -2,14 +2,13 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
-using Paxi.Node.Cli.Cluster;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
-using Paxi.Shared;
+using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Simulation;
 using Spectre.Console;
 
-namespace Paxi.Node.Cli.Checks;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>paxi simulate</c>: the options and the progress display of the simulator.</summary>
 internal static class SimulateSubcommand

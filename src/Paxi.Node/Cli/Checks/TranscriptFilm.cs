@@ -2,11 +2,11 @@ using System.Text;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Node.Common;
+using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Film;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.Transcripts;
 
-namespace Paxi.Node.Cli.Checks;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>paxi simulate --transcript FILE --film FILE</c>.</summary>
 internal static class TranscriptFilm

@@ -5,9 +5,8 @@ using Paxi.Actors.Epochs;
 using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
-using Paxi.Remoting.Configuration;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>paxi bootstrap</c> creates a cluster of running, empty replicas.</summary>
 internal static class BootstrapSubcommand

@@ -5,7 +5,7 @@ using Paxi.Node.Administration;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary>How a <see cref="ChangeRequest{T}"/> ended.</summary>
 /// <param name="Reason">Null if the change is done.</param>

@@ -8,7 +8,7 @@ using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>crash drop slow flaky partition heal</c>: asks replicas over REST to inject faults into their own links, or to

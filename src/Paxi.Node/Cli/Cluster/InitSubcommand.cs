@@ -2,7 +2,7 @@ using System.Text;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>init</c>: writes a commented configuration file to start from.</summary>
 internal static class InitSubcommand

@@ -2,12 +2,11 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Discovery;
 using Paxi.Node.Common;
 using Paxi.Node.Hosting;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Discovery;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary>The options with which <c>server</c> joins a cluster, with or without a configuration file.</summary>
 internal sealed class JoinOptions

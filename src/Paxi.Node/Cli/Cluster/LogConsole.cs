@@ -2,7 +2,7 @@ using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Paxi.Node.Hosting;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary>Writes a node's log lines to a terminal, a file or a log collector.</summary>
 /// <param name="hasTimes">

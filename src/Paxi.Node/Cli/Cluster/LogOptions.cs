@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Microsoft.Extensions.Logging;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// The log options of <c>up</c> and <c>server</c>. They apply to one process, so they are not settings, which would be

@@ -4,7 +4,7 @@ using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>leave</c> for a zone that is lost. The replicas track its progress, so it can be repeated.</summary>
 /// <param name="answers">The answers of all replicas about the members.</param>

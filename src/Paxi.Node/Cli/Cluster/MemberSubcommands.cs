@@ -1,13 +1,12 @@
 using System.CommandLine;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
 using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>members leave remove</c>: shows and changes the voters. A zone joins by starting its nodes with

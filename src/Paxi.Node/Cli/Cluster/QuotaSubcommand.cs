@@ -1,10 +1,10 @@
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
 using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>paxi quota</c> shows how full the store is, and <c>paxi quota SIZE</c> changes the quota.</summary>
 internal static class QuotaSubcommand

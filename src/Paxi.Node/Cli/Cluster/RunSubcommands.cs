@@ -5,7 +5,7 @@ using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Protocols;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>up</c> and <c>server</c>: run replicas in this process until Ctrl-C.</summary>
 internal static class RunSubcommands

@@ -1,13 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
 using Paxi.Actors;
-using Paxi.Core.Status;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Administration;
-using Paxi.Node.Cli.Screens;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>status</c> and <c>owner</c>: query all replicas concurrently for their state and their leader.</summary>
 internal static class StatusSubcommands

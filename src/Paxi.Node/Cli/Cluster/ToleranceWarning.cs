@@ -6,7 +6,7 @@ using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// Warns if a removal has lowered the fault tolerance that the cluster has while all voters run, or leaves a zone that

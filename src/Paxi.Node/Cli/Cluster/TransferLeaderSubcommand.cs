@@ -4,7 +4,7 @@ using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>paxi transfer-leader ID</c> makes another voter the leader.</summary>
 internal static class TransferLeaderSubcommand

@@ -6,7 +6,7 @@ using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli.Cluster;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>paxi upgrade</c> checks that all voters run this release, and <c>finish</c> then lets them use its formats.

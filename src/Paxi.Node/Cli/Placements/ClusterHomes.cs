@@ -4,7 +4,7 @@ using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli.Placements;
+namespace Paxi.Node.Cli;
 
 /// <summary>The home zones that the voters report. Each voter reads them from its own settings.</summary>
 internal sealed class ClusterHomes

@@ -1,11 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Administration;
-using Paxi.Node.Cli.Cluster;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli.Placements;
+namespace Paxi.Node.Cli;
 
 /// <summary>The placement of a running cluster, as its replicas report it.</summary>
 /// <param name="Status">The answer with the newest epoch.</param>

@@ -3,7 +3,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli.Placements;
+namespace Paxi.Node.Cli;
 
 // During an outage, a change of the rules or voters is refused if it would stop a prefix that still works.
 //

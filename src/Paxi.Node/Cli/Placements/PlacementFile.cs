@@ -3,12 +3,9 @@ using Akka.Configuration.Hocon;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Text;
-using Paxi.Shared;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Node.Cli.Placements;
+namespace Paxi.Node.Cli;
 
 /// <summary>The file of <c>paxi placement apply</c>: a cluster file, or settings of its section <c>paxi</c>.</summary>
 internal sealed class PlacementFile

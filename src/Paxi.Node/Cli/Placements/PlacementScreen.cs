@@ -3,7 +3,7 @@ using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.UnversionedApi;
 
-namespace Paxi.Node.Cli.Placements;
+namespace Paxi.Node.Cli;
 
 /// <summary>Prints a placement with the guarantees of each prefix.</summary>
 internal static class PlacementScreen

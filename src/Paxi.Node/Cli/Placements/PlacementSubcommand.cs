@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Placements;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>paxi placement</c> shows the rules, and <c>paxi placement apply FILE</c> changes them.</summary>
 internal static class PlacementSubcommand

@@ -1,7 +1,7 @@
 using Paxi.Actors.Epochs;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli.Placements;
+namespace Paxi.Node.Cli;
 
 /// <summary>The keys with a prefix get another rule. Either rule may belong to a shorter prefix.</summary>
 internal sealed record PrefixChange(string Prefix, PlacementRule Old, PlacementRule New)

@@ -1,7 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 
-namespace Paxi.Node.Cli.Placements;
+namespace Paxi.Node.Cli;
 
 /// <summary>What the keys of a rule wait for, and which failures they survive, with the given voters.</summary>
 internal sealed class RuleGuarantees(PlacementRule rule, int? nodeFaults, ReplicaId[] voters)

@@ -1,4 +1,4 @@
-namespace Paxi.Node.Cli.Processes;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// Finds a command by <c>PATH</c> alone. <c>Process.Start</c> looks in the current directory first, which lets anyone

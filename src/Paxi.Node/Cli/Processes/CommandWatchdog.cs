@@ -3,7 +3,7 @@ using System.Globalization;
 using System.IO.Pipes;
 using System.Text;
 
-namespace Paxi.Node.Cli.Processes;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// A shell that kills a command and its descendants if this process dies, even of SIGKILL, or is suspended until the

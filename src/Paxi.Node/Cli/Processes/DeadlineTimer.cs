@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Paxi.Actors.Scheduling;
 
-namespace Paxi.Node.Cli.Processes;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// A timer in the Linux kernel (<c>timerfd</c>). A child can wait for it by reading its file descriptor, while this
@@ -10,7 +11,7 @@ namespace Paxi.Node.Cli.Processes;
 /// </summary>
 internal sealed partial class DeadlineTimer : IDisposable
 {
-    /// <summary>CLOCK_BOOTTIME, which <see cref="Remoting.Scheduling.MachineClock"/> reads too.</summary>
+    /// <summary>CLOCK_BOOTTIME, which <see cref="MachineClock"/> reads too.</summary>
     private const int BootTime = 7;
 
     private const int CloseOnExec = 0x80000;

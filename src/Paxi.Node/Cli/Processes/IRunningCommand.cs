@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Paxi.Node.Cli.Processes;
+namespace Paxi.Node.Cli;
 
 /// <summary>A user's command that was started, with its descendants as far as the platform can track them.</summary>
 internal interface IRunningCommand : IDisposable

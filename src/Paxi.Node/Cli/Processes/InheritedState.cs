@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace Paxi.Node.Cli.Processes;
+namespace Paxi.Node.Cli;
 
 /// <summary>What this process was started with and changes later. A user's command gets the original.</summary>
 internal static class InheritedState

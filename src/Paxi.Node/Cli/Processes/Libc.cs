@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Paxi.Node.Cli.Processes;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// The calls for child processes that .NET has no methods for. The numbers are those of both Linux and macOS.

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 
-namespace Paxi.Node.Cli.Processes;
+namespace Paxi.Node.Cli;
 
 /// <summary>Finds the descendants of a process.</summary>
 internal static class ProcessTree

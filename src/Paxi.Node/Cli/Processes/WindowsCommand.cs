@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace Paxi.Node.Cli.Processes;
+namespace Paxi.Node.Cli;
 
 /// <summary>A command on Windows. Only the command itself is waited for.</summary>
 internal sealed class WindowsCommand : IRunningCommand

@@ -5,7 +5,7 @@ using Paxi.Actors;
 using Paxi.Node.Common;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli.Screens;
+namespace Paxi.Node.Cli;
 
 /// <summary>The output of <c>consensus</c>.</summary>
 internal static class ConsensusScreen

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
-using Paxi.Core.Status;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli.Screens;
+namespace Paxi.Node.Cli;
 
 /// <summary>The output of <c>status</c> if keys are in groups that each have their own leader.</summary>
 internal static class GroupsScreen

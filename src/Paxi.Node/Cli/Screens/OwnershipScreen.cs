@@ -3,7 +3,7 @@ using System.Text.Json;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli.Screens;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// The output of <c>status</c> if each object has its own owner: how many objects each replica owns, and how often they

@@ -1,11 +1,11 @@
 using System.Text.Json;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
-using Paxi.Remoting.Configuration;
 
-namespace Paxi.Node.Cli.Screens;
+namespace Paxi.Node.Cli;
 
 /// <summary>The part of <c>status</c> about the fault tolerance, settings and releases of the cluster.</summary>
 internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings)

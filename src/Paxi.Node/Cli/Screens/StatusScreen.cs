@@ -1,11 +1,10 @@
 using System.Globalization;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli.Screens;
+namespace Paxi.Node.Cli;
 
 /// <summary>The output of <c>status</c>.</summary>
 internal static class StatusScreen

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 
-namespace Paxi.Node.Cli.Screens;
+namespace Paxi.Node.Cli;
 
 internal enum Agreement
 {

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Paxi.Node.Cli.Shell;
+namespace Paxi.Node.Cli;
 
 /// <summary>The line being edited in the shell. Edits apply to whole text elements (grapheme clusters).</summary>
 internal sealed class EditLine

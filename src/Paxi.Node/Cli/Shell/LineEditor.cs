@@ -1,7 +1,7 @@
 using System.Globalization;
 using Spectre.Console;
 
-namespace Paxi.Node.Cli.Shell;
+namespace Paxi.Node.Cli;
 
 /// <summary>The source of key presses: the console, or a test.</summary>
 internal interface IKeys

@@ -1,6 +1,6 @@
 using System.CommandLine;
 
-namespace Paxi.Node.Cli.Shell;
+namespace Paxi.Node.Cli;
 
 /// <summary>The command line that a shell offers at its prompt.</summary>
 /// <param name="Create">Builds the commands for the shell's context.</param>

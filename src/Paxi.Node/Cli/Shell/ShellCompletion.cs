@@ -3,7 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Shell;
+namespace Paxi.Node.Cli;
 
 /// <summary>Tab completion of subcommands, options and their values, replica IDs, and recently used keys.</summary>
 internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)

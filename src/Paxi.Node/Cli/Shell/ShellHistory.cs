@@ -1,6 +1,6 @@
 using Paxi.Actors.Journal;
 
-namespace Paxi.Node.Cli.Shell;
+namespace Paxi.Node.Cli;
 
 /// <summary>The shell's history, oldest first. Only the owner may read its file, because it contains values.</summary>
 internal sealed class ShellHistory

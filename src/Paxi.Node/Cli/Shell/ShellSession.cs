@@ -8,7 +8,7 @@ using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Embedded;
 
-namespace Paxi.Node.Cli.Shell;
+namespace Paxi.Node.Cli;
 
 /// <summary>Runs the lines of <c>paxi shell</c> against one cluster. An error affects only its own line.</summary>
 internal sealed class ShellSession
@@ -202,7 +202,7 @@ internal sealed class ShellSession
 
         public AdminClient CreateAdmin(TimeSpan timeout) => cluster.CreateAdmin(timeout);
 
-        public Task<Reply> SendAsync(Actors.Clients.Command command, ReplicaId? first, CancellationToken cancellation) =>
+        public Task<Reply> SendAsync(Paxi.Actors.Clients.Command command, ReplicaId? first, CancellationToken cancellation) =>
             cluster.SendAsync(command, first, cancellation);
 
         public Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation) => cluster.ConnectAsync(first, cancellation);

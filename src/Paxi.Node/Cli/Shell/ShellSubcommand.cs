@@ -1,4 +1,4 @@
-namespace Paxi.Node.Cli.Shell;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>paxi shell</c>: runs subcommands from a prompt or a script over one connection.</summary>
 internal static class ShellSubcommand

@@ -1,7 +1,7 @@
 using System.Text;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Shell;
+namespace Paxi.Node.Cli;
 
 /// <summary>Splits a line into words at spaces, with the quotes and backslash escapes of a Unix shell.</summary>
 internal static class ShellWords

@@ -1,7 +1,7 @@
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
 using Paxi.Node.Diagnosis;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// The history does not count toward the quota. A replica's default quota only leaves room for the history of its

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>delete --prefix</c> without a total order: a complete scan, and a delete of each key.</summary>
 internal sealed class KeyByKeyDelete(CliContext context, StoreCall call)

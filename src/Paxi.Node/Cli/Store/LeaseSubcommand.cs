@@ -3,12 +3,9 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>lease</c>, and <c>put</c> with <c>--lease</c> or <c>--ttl</c>.</summary>
 internal static class LeaseSubcommand

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>Lease IDs on the command line: hexadecimal, as in the keys of locks and in etcdctl.</summary>
 internal static class LeaseText

@@ -3,10 +3,9 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.Locks;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>paxi lock</c>: acquires a distributed lock and holds it while a command runs.</summary>
 internal static class LockSubcommand

@@ -1,12 +1,11 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Paxi.Client.Locks;
-using Paxi.Node.Cli.Processes;
+using Paxi.Actors.Scheduling;
+using Paxi.Actors.Store;
 using Paxi.Node.Common;
-using Paxi.Remoting.Scheduling;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// Runs the command of <c>paxi lock</c>. Signals are forwarded to the command while it runs, and otherwise end the

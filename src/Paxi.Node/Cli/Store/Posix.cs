@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>System calls that .NET has no method for. On Windows they are neither needed nor available.</summary>
 internal static partial class Posix

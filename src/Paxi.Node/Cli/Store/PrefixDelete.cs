@@ -2,7 +2,7 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>delete --prefix</c>: one command where the store accepts that, and otherwise one piece after the other.

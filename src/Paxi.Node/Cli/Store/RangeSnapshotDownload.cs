@@ -3,14 +3,14 @@ using System.Runtime.CompilerServices;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.KeyValue.Mvcc;
 using Paxi.Node.Backups;
 using Paxi.Node.Embedded;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>Fetches keys from the <see cref="RangeSnapshotEndpoint"/> of the first replica that sends them.</summary>
 /// <param name="client">Connected already. Only a replica of its cluster is accepted.</param>

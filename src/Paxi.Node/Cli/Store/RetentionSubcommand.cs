@@ -2,11 +2,11 @@ using System.CommandLine;
 using System.Text.Json;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Quotas;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 // In per-object protocols, a change needs the quorums of the default placement rule, and the command prints "being
 // trimmed" until all keys are within the limits.

@@ -3,7 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary><c>watch</c> and <c>compact</c>.</summary>
 internal static class RevisionSubcommands
@@ -60,7 +60,7 @@ internal static class RevisionSubcommands
             context, common, parsed, cluster,
             async call =>
             {
-                await Task.Delay(Actors.Store.Compact.Grace, CancellationToken.None);
+                await Task.Delay(Paxi.Actors.Store.Compact.Grace, CancellationToken.None);
                 var result = await call.DoAsync<StoreResult>(new Compact(parsed.GetValue(revision)));
                 return call.Done("ok", json => json.WriteNumber("revision", result.Revision));
             },

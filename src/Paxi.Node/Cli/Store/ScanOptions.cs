@@ -7,7 +7,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>get --prefix</c> and <c>get --revision</c>. Entries are printed page by page, so a range may be of any size.

@@ -2,11 +2,10 @@ using System.CommandLine;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// One run of a subcommand that needs revisions or leases: its client, and the reporting of its outcome.

@@ -3,7 +3,7 @@ using System.Globalization;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>The arguments and options that name ranges, revisions and leases.</summary>
 internal static class StoreInputs

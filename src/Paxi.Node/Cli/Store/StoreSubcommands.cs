@@ -7,7 +7,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
-namespace Paxi.Node.Cli.Store;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>get put delete cas</c>: commands that use the client actor, with its session, its retries and its three outcomes.

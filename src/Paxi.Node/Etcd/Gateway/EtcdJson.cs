@@ -6,7 +6,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 
-namespace Paxi.Node.Etcd.Gateway;
+namespace Paxi.Node.Etcd;
 
 /// <summary>
 /// The JSON form of etcd's messages, derived from their descriptors. The JSON classes of Google.Protobuf do not fit:

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Etcd.Gateway;
+namespace Paxi.Node.Etcd;
 
 /// <summary>Serves every method of etcd's API as <c>POST /v3/SERVICE/METHOD</c> with JSON.</summary>
 internal sealed class JsonGateway(Dispatcher dispatcher, BrowserGuard browsers)

@@ -5,7 +5,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Etcd.Gateway;
+namespace Paxi.Node.Etcd;
 
 /// <summary>Reads the JSON objects of a request body, one after the other, as the requests of a method.</summary>
 internal sealed class JsonRequests(PipeReader body, EtcdMethod method) : IAsyncStreamReader<IMessage>

@@ -5,7 +5,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 
-namespace Paxi.Node.Etcd.Gateway;
+namespace Paxi.Node.Etcd;
 
 /// <summary>Writes the responses and the error of a call in the form of etcd's JSON gateway.</summary>
 internal sealed class JsonResponses(HttpResponse response) : IServerStreamWriter<IMessage>

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Paxi.Node.Etcd.Server;
+namespace Paxi.Node.Etcd;
 
 /// <summary>
 /// Decodes every <c>:authority</c> header as one valid name. etcd's Go clients send their endpoint as it was typed,

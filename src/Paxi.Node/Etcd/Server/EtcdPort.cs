@@ -8,7 +8,7 @@ using Paxi.Node.Budgets;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.WebServer;
 
-namespace Paxi.Node.Etcd.Server;
+namespace Paxi.Node.Etcd;
 
 /// <summary>Kestrel's settings for the port of etcd's API.</summary>
 internal static class EtcdPort

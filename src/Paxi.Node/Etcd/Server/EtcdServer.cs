@@ -7,12 +7,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Paxi.Node.Common;
-using Paxi.Node.Etcd.Gateway;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
 using Paxi.Node.WebServer;
 
-namespace Paxi.Node.Etcd.Server;
+namespace Paxi.Node.Etcd;
 
 // As in etcd, one port serves HTTP/2 and HTTP/1.1, with or without TLS. Requests may be compressed, but responses never
 // are.

@@ -5,7 +5,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Etcd.Server;
+namespace Paxi.Node.Etcd;
 
 /// <summary>Checks permissions and reserves memory before the gRPC server reads a request.</summary>
 internal sealed class GrpcAdmission(Dispatcher dispatcher)

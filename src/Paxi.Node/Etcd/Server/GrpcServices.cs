@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Paxi.Node.Etcd.Server;
+namespace Paxi.Node.Etcd;
 
 /// <summary>
 /// Registers the methods of the dispatcher with ASP.NET Core's gRPC server. That server limits the size of requests for

@@ -1,9 +1,8 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Replicas;
-using Paxi.Core.Status;
 using Paxi.Node.Monitoring;
 
-namespace Paxi.Node.Etcd.Server;
+namespace Paxi.Node.Etcd;
 
 // A failed check returns 503. These return 200:
 //

@@ -4,7 +4,7 @@ using Paxi.Actors.Security;
 using Paxi.Node.HttpCommon;
 using Paxi.Node.Monitoring;
 
-namespace Paxi.Node.Etcd.Server;
+namespace Paxi.Node.Etcd;
 
 /// <summary>etcd's HTTP paths for its version, health and metrics. Only the metrics need a permission.</summary>
 internal sealed class MonitoringPaths(Backend backend, CallGuard guard, EtcdMetrics metrics)

@@ -1,8 +1,7 @@
 using Microsoft.AspNetCore.Http;
-using Paxi.Node.Etcd.Gateway;
 using Paxi.Node.HttpCommon;
 
-namespace Paxi.Node.Etcd.Server;
+namespace Paxi.Node.Etcd;
 
 /// <summary>Passes each request of the port to gRPC, the JSON gateway or the paths for monitoring.</summary>
 internal sealed class RequestRouter(

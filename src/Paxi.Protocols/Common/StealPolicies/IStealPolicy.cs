@@ -1,6 +1,6 @@
 using Paxi.Actors;
 
-namespace Paxi.Protocols.WPaxos.Policies;
+namespace Paxi.Protocols.Common;
 
 /// <summary>
 /// Decides when the owner of an object should hand it over to the zone that its requests come from. There is one

@@ -3,7 +3,7 @@ using Akka.Configuration;
 using Paxi.Actors;
 using static Paxi.Actors.Configuration.OptionReader;
 
-namespace Paxi.Protocols.WPaxos.Policies;
+namespace Paxi.Protocols.Common;
 
 /// <summary>Makes policies from their name and threshold.</summary>
 /// <param name="Name">As in <c>paxi.steal.policy</c>.</param>

@@ -1,8 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Protocols.Common.Paxos;
+namespace Paxi.Protocols.Paxos;
 
 /// <summary>The invariants of every Paxos acceptor (Paxos Made Simple, section 2.2).</summary>
 internal static class AcceptorRules

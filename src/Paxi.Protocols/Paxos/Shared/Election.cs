@@ -5,10 +5,9 @@ using Paxi.Actors.Detector;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.Paxos;
-using Paxi.Shared;
+using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.Common.Paxos;
+namespace Paxi.Protocols.Paxos;
 
 /// <summary>The role that an <see cref="Election"/> runs in.</summary>
 internal interface IElectionHost : IWithTimers
@@ -149,7 +148,7 @@ internal sealed class Election(
         {
             EndPhase1(ElectionState.Candidate);
             _ballot = _highest = _highest.Next(context.Self);
-            Detector.Tell(Actors.Detector.Campaign.Instance);
+            Detector.Tell(Paxi.Actors.Detector.Campaign.Instance);
             host.OnCampaign(_ballot);
         }
     }

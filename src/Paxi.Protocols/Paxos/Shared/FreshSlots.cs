@@ -1,7 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 
-namespace Paxi.Protocols.Common.Paxos;
+namespace Paxi.Protocols.Paxos;
 
 /// <summary>
 /// The slots after the last one in which a leader's phase 1 found a vote. No lower ballot has decided any of them, and

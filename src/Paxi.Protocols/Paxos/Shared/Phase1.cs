@@ -1,9 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
-using Paxi.Protocols.Paxos;
 
-namespace Paxi.Protocols.Common.Paxos;
+namespace Paxi.Protocols.Paxos;
 
 /// <summary>The outcome of handling a promise.</summary>
 internal enum PromiseOutcome

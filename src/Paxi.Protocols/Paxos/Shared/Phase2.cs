@@ -3,9 +3,9 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Protocols.Common.Paxos;
+namespace Paxi.Protocols.Paxos;
 
 /// <summary>The slots that a leader has proposed and that are not yet decided, with their votes.</summary>
 internal sealed class Phase2

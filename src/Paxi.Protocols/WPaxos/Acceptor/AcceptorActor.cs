@@ -3,11 +3,8 @@ using Akka.Event;
 using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Protocols.WPaxos.Acceptor;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 

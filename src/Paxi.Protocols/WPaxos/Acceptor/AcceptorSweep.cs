@@ -1,9 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The acceptor's part in a sweep, which SweepMessages.cs describes.</summary>
 internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table, GrantedLeases? leases)

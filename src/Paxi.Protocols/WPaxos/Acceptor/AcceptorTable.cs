@@ -1,11 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The acceptor's state in memory: a row for each object, and the votes that no checkpoint covers. An idle object costs

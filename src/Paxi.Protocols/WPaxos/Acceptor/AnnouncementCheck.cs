@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Detects lost announcements of decisions. It keeps a checksum of those that arrive from each owner, and compares it

@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Tracks the last decided slot of each object, like Raft's commit index, and passes the decided proposals to the

@@ -2,10 +2,8 @@ using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The read leases that an acceptor has granted to owners (rules 1 and 3 in LeaseMessages.cs). For each holder, it

@@ -2,10 +2,8 @@ using Akka.Event;
 using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Phases 1b and 2b of Paxos, for each object separately (WPaxos, section 3). A promise or a vote takes effect in

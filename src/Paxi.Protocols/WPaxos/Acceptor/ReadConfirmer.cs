@@ -3,10 +3,8 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Answers <see cref="Confirm"/>, with which a replica checks that its state is current before it serves a read.

@@ -2,7 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The state that an acceptor passes in memory to the acceptor of the next epoch.</summary>
 internal sealed record RetainedAcceptor(AcceptorTable Table, GrantedLeases? Leases, Dictionary<ReplicaId, long> Rounds)

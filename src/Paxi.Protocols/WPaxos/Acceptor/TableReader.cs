@@ -1,7 +1,6 @@
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Reads the acceptor's table in bounded parts when the voters change.</summary>
 internal sealed class TableReader(ReplicaContext context, AcceptorTable table)

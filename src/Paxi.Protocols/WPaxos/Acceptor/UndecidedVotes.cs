@@ -2,9 +2,8 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Finds the votes whose outcome is never announced, as after the failure of their proposer, and asks the router to

@@ -2,7 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Merges another voter's promises and votes into this acceptor's when the quorums change. SyncMessages.cs explains

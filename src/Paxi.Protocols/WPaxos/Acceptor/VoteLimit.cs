@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Bounds the memory of the acceptor's votes: it requests checkpoints, and refuses votes when full.</summary>
 internal sealed class VoteLimit(

@@ -2,10 +2,8 @@ using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Acceptor;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Appends to the vote log, which JournalLogs.cs describes, and cuts it. It is empty at the start.</summary>
 internal sealed class VoteLog(ReplicaContext context, WPaxosOptions options, AcceptorTable table, IWithTimers role)

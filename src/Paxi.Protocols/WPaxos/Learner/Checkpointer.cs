@@ -2,10 +2,8 @@ using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Makes the executed slots durable in slices of a bounded size, and then tells the acceptor and the sync role. Most

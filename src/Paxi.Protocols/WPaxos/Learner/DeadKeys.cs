@@ -1,9 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Tracks the executed keys that a sweep could erase, and since when each has been unchanged.</summary>
 internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)

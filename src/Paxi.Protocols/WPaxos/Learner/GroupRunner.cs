@@ -1,8 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Executes a group of transactions as a dry run, and reports their changes and results. It stops at the first one that

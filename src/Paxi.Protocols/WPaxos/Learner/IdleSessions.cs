@@ -2,9 +2,8 @@ using System.Numerics;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Finds the idle sessions of keys that have many, and has them retired and then trimmed (RetirementMessages.cs). It

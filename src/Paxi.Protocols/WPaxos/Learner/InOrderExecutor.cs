@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Executes each object's decided slots in order, independently of the other objects, and sends the results of this

@@ -5,10 +5,6 @@ using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Learner;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 

@@ -1,9 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Fetches the objects in which this replica is behind. It copies an object's whole state from a peer, like a snapshot

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Defers the learner's messages while a backup confirms its cut. They keep their order, and are lost if the epoch

@@ -1,7 +1,6 @@
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Decides whether the learner has caught up, which watches, health checks and sweeps wait for. After a start, it must

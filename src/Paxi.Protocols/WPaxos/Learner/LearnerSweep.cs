@@ -2,10 +2,8 @@ using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The state that a learner passes in memory to the learner of the next epoch.</summary>
 /// <param name="HasMissedChanges">Whether it had not executed all slots of the erased keys.</param>

@@ -1,9 +1,10 @@
 using Akka.Actor;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Expires the results that the objects keep for the retries of their clients.</summary>
 internal sealed class ObjectResults

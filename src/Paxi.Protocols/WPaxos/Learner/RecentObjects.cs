@@ -1,8 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Remembers the objects in which slots were executed last, for each owner, so that a peer that has missed some of them

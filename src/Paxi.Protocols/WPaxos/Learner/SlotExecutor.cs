@@ -1,9 +1,9 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Applies a slot to an object that may be in a transaction. A <see cref="Share"/> is a transaction's log record, and

@@ -1,6 +1,6 @@
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Reports the changes of the states to the replica's observer, if it watches them.</summary>
 internal sealed class SlotObserver(ReplicaContext context)

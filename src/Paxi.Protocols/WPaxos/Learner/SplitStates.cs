@@ -1,8 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Splits and joins an <see cref="ObjectState"/> that exceeds a frame. A key with all its versions fits into one, and

@@ -1,10 +1,9 @@
 using Paxi.Actors;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Fetches the states of objects from other replicas. Each object is requested from one replica at a time, and one

@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Learner;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Decided proposals that cannot be executed because an earlier slot of their object is missing. They are grouped by

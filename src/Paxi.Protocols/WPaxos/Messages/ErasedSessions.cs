@@ -1,6 +1,6 @@
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The highest sequence number that each session had in any erased key. Such a key no longer recognizes a late copy of

@@ -2,7 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 // Owner leases let an owner answer reads in the mode "leader" without asking a quorum. Below, the thief is a replica
 // that steals an object from a lease holder.

@@ -4,7 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 // Messages between the router and its children, the owner actors. A child handles one object. The parent tracks all
 // children, communicates with the replicas, and decides who serves a request.

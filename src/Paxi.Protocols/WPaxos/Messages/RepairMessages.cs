@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 // How a replica finds and repairs the decisions that it has missed.
 //

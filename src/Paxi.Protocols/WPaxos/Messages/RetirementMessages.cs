@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 // A key has a record of each session that has written it. Retirement replaces an idle session's records in all keys by
 // one sequence number in ErasedSessions.

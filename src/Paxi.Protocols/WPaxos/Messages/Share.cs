@@ -1,6 +1,5 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos;
 

@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 // A sweep is the garbage collection of dead keys. It is a two-phase commit that one voter, the driver, coordinates. A
 // participant first freezes each key, which means that it stops serving it. It then seals the list, which is its

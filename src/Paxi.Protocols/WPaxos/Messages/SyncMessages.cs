@@ -2,7 +2,6 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos;
 

@@ -1,6 +1,6 @@
 using Paxi.Actors;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Validates messages. One that no correct replica would send is refused.</summary>
 internal static class Validation

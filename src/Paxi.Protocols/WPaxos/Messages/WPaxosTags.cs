@@ -1,4 +1,4 @@
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The wire tag of each message, in ascending order. Replicas of different releases talk to each other, so a tag never

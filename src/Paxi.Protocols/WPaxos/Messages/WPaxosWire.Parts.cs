@@ -2,7 +2,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using static Paxi.Actors.Commands.BatchWire;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The parts that messages are made of. The journal writes proposals in the same form.</summary>
 internal static partial class WPaxosWire

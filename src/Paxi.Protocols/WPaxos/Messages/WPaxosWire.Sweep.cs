@@ -2,7 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The messages of a sweep.</summary>
 internal static partial class WPaxosWire

@@ -1,7 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The messages with which a replica catches up before it votes.</summary>
 internal static partial class WPaxosWire

@@ -2,7 +2,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.WPaxos.Messages;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The wire format of the messages: each one's receiving role, writer and reader. The tags are in

@@ -1,10 +1,6 @@
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners.Proposer;
-using Paxi.Protocols.WPaxos.Owners.Reads;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The state that a router passes in memory to the router of an epoch with the same quorums. Phase 1 remains valid

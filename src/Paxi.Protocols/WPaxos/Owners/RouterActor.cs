@@ -4,18 +4,8 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Reads;
-using Paxi.Protocols.WPaxos.Owners.Replication;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Routing;
-using Paxi.Protocols.WPaxos.Owners.Takeovers;
-using Paxi.Protocols.WPaxos.Owners.Topology;
-using Paxi.Protocols.WPaxos.Owners.Transactions;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Owners;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The role <c>owners</c>, which gets every client request that needs an owner. It is the parent of the owner actors,

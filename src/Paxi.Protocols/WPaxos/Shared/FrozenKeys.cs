@@ -1,9 +1,8 @@
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Shared;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The keys that a role does not serve because a sweep is about to erase them (SweepMessages.cs). A sealed list has

@@ -23,9 +23,8 @@
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Shared;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Writes and reads the records of both logs.</summary>
 internal static class JournalLogs

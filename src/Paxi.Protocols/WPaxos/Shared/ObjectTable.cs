@@ -1,6 +1,6 @@
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos.Shared;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The rows of one object in the tables of all roles.</summary>
 internal static class ObjectRows

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Protocols.WPaxos.Shared;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Keeps the roles' tables in memory while the roles restart for a new epoch, because reading them from the journal

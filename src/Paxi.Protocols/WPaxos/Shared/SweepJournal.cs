@@ -2,10 +2,9 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
-using static Paxi.Shared.SweepRecords;
+using static Paxi.Actors.Journal.SweepRecords;
 
-namespace Paxi.Protocols.WPaxos.Shared;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Stores the lists of keys that sweeps erase, and erases those keys from the journal before an epoch's roles start.

@@ -3,9 +3,8 @@ using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Shared;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The records of a WPaxos replica and their format.

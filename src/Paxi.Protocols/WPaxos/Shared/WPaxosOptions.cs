@@ -1,7 +1,7 @@
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Protocols.Common;
-using Paxi.Shared;
 using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.WPaxos;
@@ -19,7 +19,7 @@ internal sealed record WPaxosOptions : ProtocolOptions
         NodeFaults = Whole(paxi, "grid.fn", -1, 63);
         HasRows = paxi.GetBoolean("grid.rows");
         Partition = paxi.GetString("partition") ?? "";
-        Policy = Policies.StealPolicies.ReadName(paxi, "steal.");
+        Policy = StealPolicies.ReadName(paxi, "steal.");
         Threshold = Number(paxi, "steal.threshold", 0, 1e6);
         Homes = HomeZones.Read(paxi);
         ReadsUnderLeases = paxi.GetString("read") == "leader";
@@ -91,7 +91,7 @@ internal sealed record WPaxosOptions : ProtocolOptions
     /// <summary>The partitioning of <c>kpaxos</c>: <c>hash</c>, or key ranges such as <c>1:,2:h,3:q</c>.</summary>
     public string Partition { get; init; }
 
-    /// <summary>The name of the steal policy, from <see cref="Policies.StealPolicies"/>.</summary>
+    /// <summary>The name of the steal policy, from <see cref="StealPolicies"/>.</summary>
     public string Policy { get; init; }
 
     /// <summary>The policy's threshold: consecutive requests, seconds, or alpha.</summary>

@@ -1,7 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Protocols.WPaxos.Sweeps;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Postpones sweeps while a joining replica copies the keys, because a sweep makes it start again. This state survives

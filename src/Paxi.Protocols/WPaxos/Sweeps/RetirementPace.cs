@@ -1,4 +1,4 @@
-namespace Paxi.Protocols.WPaxos.Sweeps;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Limits how fast sweeps advance the renewal mark, so that a client has time to replace its session before that is

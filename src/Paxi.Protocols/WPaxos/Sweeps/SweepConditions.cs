@@ -1,9 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Sweeps;
+namespace Paxi.Protocols.WPaxos;
 
 // A sweep needs a majority of the voters, and the quorums of each key, so it omits the prefixes of an absent zone.
 //

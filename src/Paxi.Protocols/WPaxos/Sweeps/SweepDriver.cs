@@ -3,9 +3,8 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Sweeps;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Coordinates the three steps of one sweep: join, freeze and seal. See SweepMessages.cs.</summary>
 /// <param name="keys">The candidates, each listed once.</param>

@@ -2,10 +2,8 @@ using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Sweeps;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Tracks the size of the lists of erased keys, which are kept for voters that have missed a sweep. It deletes them

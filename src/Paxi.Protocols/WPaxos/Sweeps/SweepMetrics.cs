@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using Paxi.Actors;
 
-namespace Paxi.Protocols.WPaxos.Sweeps;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The sweeper's instruments of the meter <c>Paxi</c>, tagged with the replica.</summary>
 internal sealed class SweepMetrics(ReplicaId self)

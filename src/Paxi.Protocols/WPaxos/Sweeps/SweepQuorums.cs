@@ -3,7 +3,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos.Sweeps;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Decides which voters a sweep needs.</summary>
 internal static class SweepQuorums

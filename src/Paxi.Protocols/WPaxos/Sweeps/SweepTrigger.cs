@@ -1,6 +1,4 @@
-using Paxi.Protocols.WPaxos.Messages;
-
-namespace Paxi.Protocols.WPaxos.Sweeps;
+namespace Paxi.Protocols.WPaxos;
 
 // A sweep begins when dead keys take a quarter of the quota that the live keys leave, and at least 1/32 of the whole
 // quota. It also begins when they take 8 MiB. It normally erases only keys that have been dead for

@@ -5,10 +5,8 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Sweeps;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// A participant in one sweep (SweepMessages.cs). Each step passes through the roles and then the journal.

@@ -5,10 +5,8 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Sync;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Copies the old voters' state of every object durably to this replica when the quorums change, and then notifies the

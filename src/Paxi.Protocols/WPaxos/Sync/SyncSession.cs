@@ -2,9 +2,8 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Sync;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Copies one voter's table in chunks. The local acceptor adopts a chunk's promises and votes, and the learner fetches

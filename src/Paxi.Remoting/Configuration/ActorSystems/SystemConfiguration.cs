@@ -8,8 +8,6 @@ using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Remoting;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
 
 namespace Paxi.Actors.Configuration;
 

@@ -4,8 +4,6 @@ using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Transport.Connections;
 
 namespace Paxi.Actors.Configuration;
 

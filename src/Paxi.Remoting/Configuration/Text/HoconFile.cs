@@ -1,8 +1,6 @@
 using Akka.Configuration;
-using Paxi.Actors.Configuration;
-using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Remoting.Text;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>A configuration file with all that it includes.</summary>
 internal sealed class HoconFile

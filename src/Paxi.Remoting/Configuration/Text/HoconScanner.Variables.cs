@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Text;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>The expansion of environment variables.</summary>
 internal sealed partial class HoconScanner

@@ -1,8 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Paxi.Actors.Configuration;
 
-namespace Paxi.Remoting.Text;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// Preprocesses a file for Akka's HOCON parser, which silently ignores mistakes and supports neither <c>include</c> nor

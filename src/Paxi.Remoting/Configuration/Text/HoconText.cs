@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using Paxi.Remoting.Text;
 
 namespace Paxi.Actors.Configuration;
 

@@ -1,6 +1,6 @@
 using Akka.Configuration.Hocon;
 
-namespace Paxi.Remoting.Text;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>Reads and writes single HOCON values.</summary>
 internal static class HoconValues

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Paxi.Remoting.Text;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>Handles the comments that users write in JSON files. HOCON itself has only line comments.</summary>
 internal static partial class JsonComments

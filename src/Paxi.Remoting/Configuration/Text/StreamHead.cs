@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 
-namespace Paxi.Remoting.Text;
+namespace Paxi.Actors.Configuration;
 
 /// <summary>Reads the first bytes of a stream without consuming them, also if the stream is a pipe.</summary>
 internal static class StreamHead

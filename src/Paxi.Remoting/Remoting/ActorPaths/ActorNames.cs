@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Transport.ActorPaths;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>The names by which processes find and recognize each other. They are part of the wire format.</summary>
 internal static class ActorNames

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Remoting.Transport.ActorPaths;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// A channel is a client's address for whichever replica answers at a contact point, such as a load balancer. It has

@@ -1,7 +1,7 @@
 using Akka.Actor;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Scheduling;
 
-namespace Paxi.Remoting.Transport.ActorPaths;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Starts Paxi's actors in an application's actor system, as children of <c>/user/paxi</c>, and forwarders at the top

@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 
-namespace Paxi.Remoting.Transport.ActorPaths;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Finds a peer's links actor. A <c>paxi</c> node has it at <c>/user/links</c>. An embedded replica has it at

@@ -3,11 +3,8 @@ using System.Security.Authentication;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Finds out why an application's actor system gets no answer from an address. An actor system silently drops messages

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Chooses the host in a client's alias, which <c>epochs.changes = local</c> checks.</summary>
 internal static class CallerHost

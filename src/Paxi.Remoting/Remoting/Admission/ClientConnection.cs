@@ -1,9 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// A connection to a peer that may send only client messages. Akka never gets the peer's original frames, only

@@ -4,7 +4,6 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Serialization;
-using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
@@ -12,12 +11,8 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
-using Paxi.Core.Requests;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// The allowlist of client messages, with the permission that each needs. Nothing else is deserialized.

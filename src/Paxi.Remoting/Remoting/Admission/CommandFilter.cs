@@ -1,12 +1,10 @@
 using System.Text;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Paxi.Core.Commands;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Connections;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Checks the encoded commands of one client. Permissions for all keys need no decoding, so they also work with a

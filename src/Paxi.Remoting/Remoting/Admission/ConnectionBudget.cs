@@ -1,8 +1,7 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Divides the file descriptors of a process. The runtime, the journals and the connections between replicas have a

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Limits the number of unauthenticated connections. At the limit, a new connection is accepted and the oldest one of

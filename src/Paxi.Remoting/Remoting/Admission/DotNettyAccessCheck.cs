@@ -1,12 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// A replica on Akka's transport cannot have users, and does not see the handshakes of its peers. When it starts, it

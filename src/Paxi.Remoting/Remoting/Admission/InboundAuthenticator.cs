@@ -10,14 +10,10 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
 using Google.Protobuf;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Authenticates inbound connections: first TLS, then Akka's handshake with the token. Akka never sees a peer that

@@ -4,11 +4,8 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 // A clone of a machine announces the address of its original. Akka keeps one association for each address, so the
 // clone would take the original's connection, and its messages would count as the original's. An address therefore

@@ -5,12 +5,8 @@ using System.Security.Authentication;
 using Akka.Actor;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Exchanges one handshake on a socket of its own, because Akka's transport hides its handshakes.</summary>
 internal static class SocketHandshake

@@ -6,10 +6,6 @@ using Akka.Configuration;
 using Akka.Event;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
 
 namespace Paxi.Actors.Remoting;
 

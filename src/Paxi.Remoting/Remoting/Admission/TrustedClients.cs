@@ -2,10 +2,8 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Connections;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Admission;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Gives aliases to the clients that may send any message, so their messages are not decoded here. Thread-safe.

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Remote;
 
-namespace Paxi.Remoting.Transport.AkkaWorkarounds;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Limits the connection attempts to a replica that Akka.Cluster has downed. Akka.Remote waits for

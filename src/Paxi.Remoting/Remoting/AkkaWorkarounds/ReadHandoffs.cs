@@ -2,9 +2,8 @@ using Akka.Actor;
 using Akka.Remote;
 using Google.Protobuf;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.AkkaWorkarounds;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Finds connections on which a peer sends messages that Akka no longer reads. Thread-safe.

@@ -1,7 +1,6 @@
 using Google.Protobuf;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.AkkaWorkarounds;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// DotNetty does not decrypt what arrives while it completes a TLS handshake, until more bytes follow. So the side that

@@ -2,10 +2,8 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
-using Paxi.Remoting.Transport.ActorPaths;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
 
-namespace Paxi.Remoting.Transport;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Recovers from the fault that <see cref="ReadHandoffs"/> describes, in a system that uses Akka's own transport. That

@@ -2,9 +2,8 @@ using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>A connection to a client, which Akka knows by an alias instead of the address that it announces.</summary>
 /// <remarks>

@@ -3,12 +3,11 @@ using Akka.Event;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// The connection of a <see cref="ActorPaths.ContactChannel"/>. An actor system accepts only messages for the address
+/// The connection of a <see cref="ContactChannel"/>. An actor system accepts only messages for the address
 /// that it announces, so each message is readdressed to the replica that has answered the handshake.
 /// </summary>
 /// <remarks>

@@ -5,10 +5,8 @@ using Google.Protobuf;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Checks the cluster ID on one connection. Both ends send a <see cref="PeerInfo"/> before their first message, and

@@ -3,10 +3,8 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
-using Paxi.Actors.Remoting;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// The cluster IDs that the connections of an actor system are checked against: that of its replica, and those that

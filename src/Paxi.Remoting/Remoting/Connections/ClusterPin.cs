@@ -2,9 +2,8 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Epochs;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 // If two IDs are equally frequent, or its own cluster may still be bootstrapping, a client sends no commands and asks
 // again after 5 s. Once it has pinned an ID, it skips a foreign replica after client.retry-interval. Watches and waits

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>The reason why either side has rejected an outbound connection.</summary>
 /// <param name="Peer">The peer's <c>HOST:PORT</c>; null if the reason does not concern a single peer.</param>

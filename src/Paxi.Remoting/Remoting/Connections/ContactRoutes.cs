@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// The contact points of a client, and the forwarded ports of the <c>paxi</c> command. An actor system accepts only

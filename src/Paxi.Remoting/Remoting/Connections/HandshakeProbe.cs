@@ -2,9 +2,8 @@ using System.Diagnostics;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Exchanges one handshake with a replica to learn its name and cluster ID, and disconnects.</summary>
 /// <param name="origin">The address that this end gives as its own.</param>

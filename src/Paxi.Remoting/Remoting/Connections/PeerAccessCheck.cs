@@ -1,11 +1,8 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Security;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Framing;
-using Paxi.Remoting.Transport.Network;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Finds out whether the replica at the other end of one connection has users, and whether the two may work together.

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Whether a process runs on the journal with which its replica votes.</summary>
 internal enum PeerJournal

@@ -1,16 +1,13 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
-using Paxi.Core.StateMachines;
-using Paxi.Core.Status;
-using Paxi.Remoting.Security;
+using Paxi.Actors.Store;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>The access state and connection errors that a transport shares with its users. Thread-safe.</summary>
 internal sealed class RemoteAccess(ActorSystem system) : IExtension

@@ -3,10 +3,8 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using Akka.Remote.Transport;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// Reads and writes through TLS. As without TLS, work continues on the thread that completes the socket operation.
 internal sealed partial class SocketConnection

@@ -6,15 +6,11 @@ using Akka.Dispatch;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Paxi.Actors;
-using Paxi.Actors.Remoting;
-using Paxi.Core.Status;
-using Paxi.Remoting.Messages;
-using Paxi.Remoting.Scheduling;
-using Paxi.Remoting.Transport.AkkaWorkarounds;
-using Paxi.Remoting.Transport.Framing;
+using Paxi.Actors.Links;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Scheduling;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// A connection of <see cref="SocketTransport"/>. The thread that has a frame writes it, unless another thread is

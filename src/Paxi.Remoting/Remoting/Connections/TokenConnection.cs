@@ -1,8 +1,7 @@
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Paxi.Remoting.Transport.Framing;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>An outbound connection that adds a token to its first frame, which is Akka's handshake.</summary>
 internal sealed class TokenConnection : AssociationHandle

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Paxi.Remoting.Transport.Connections;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// The stream of a socket whose peer is not authenticated yet. Until <see cref="Admit"/>, it reads a bounded number of

@@ -3,7 +3,7 @@ using Akka.Actor;
 using Google.Protobuf;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Remoting.Transport.Framing;
+namespace Paxi.Actors.Remoting;
 
 // The Protocol Buffers fields of an Akka.Remote frame that the transport reads or writes:
 //

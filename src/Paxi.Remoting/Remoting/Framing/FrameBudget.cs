@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Transport.Framing;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Bounds the frames that all client connections of a replica buffer in one direction. It has no queue, because the

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Google.Protobuf;
 
-namespace Paxi.Remoting.Transport.Framing;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Splits a stream of bytes into frames.</summary>
 internal sealed class FrameReader(int maxFrameBytes)

@@ -1,4 +1,4 @@
-namespace Paxi.Remoting.Transport.Framing;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Scales the limits of a replica's ports to its heap.</summary>
 /// <param name="HeapBytes">The heap that one replica may use.</param>

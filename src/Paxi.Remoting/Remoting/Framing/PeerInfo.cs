@@ -2,7 +2,7 @@ using Akka.Actor;
 using Google.Protobuf;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Remoting.Transport.Framing;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// What one end of a connection says about itself. It is appended to Akka's handshake, and to a heartbeat when it

@@ -1,7 +1,7 @@
 using System.Text;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Remoting.Transport.Framing;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Reads the fields of a Protocol Buffers message, because Akka's generated classes are internal. Call

@@ -1,12 +1,10 @@
 using System.Net;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Remoting.Configuration;
-using Paxi.Remoting.Security;
-using Paxi.Remoting.Transport.Network;
+using Paxi.Actors.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
-namespace Paxi.Actors.Security;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Checks at the start of a replica who can reach its ports, and what protects them.</summary>
 internal static class Exposure

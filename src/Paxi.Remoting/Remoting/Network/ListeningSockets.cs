@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Paxi.Remoting.Transport.Network;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>The sockets at which a transport accepts connections. Thread-safe.</summary>
 /// <remarks>

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Paxi.Remoting.Transport.Network;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Resolves host names, and uses the last known address while DNS is slow or fails. Thread-safe.</summary>
 /// <remarks>

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.NetworkInformation;
 using Akka.Actor;
 
-namespace Paxi.Remoting.Transport.Network;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Recognizes the callers on the machine of this process.</summary>
 internal static class OwnMachine

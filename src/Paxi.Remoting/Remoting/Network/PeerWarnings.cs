@@ -1,6 +1,6 @@
 using Akka.Event;
 
-namespace Paxi.Remoting.Transport.Network;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Logs each warning about a peer once, however often the connection is retried. Thread-safe.</summary>
 internal sealed class PeerWarnings(ILoggingAdapter log)

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Akka.Actor;
 
-namespace Paxi.Remoting.Transport.Network;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// Checks whether a process listens at an Akka.Remote address. A refused connection proves that none does, but a

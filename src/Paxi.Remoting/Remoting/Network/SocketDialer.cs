@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Paxi.Remoting.Transport.Network;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>Opens outbound TCP connections, with overlapping attempts and over both address families.</summary>
 internal sealed class SocketDialer(SocketSettings settings)

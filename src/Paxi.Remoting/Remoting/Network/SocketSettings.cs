@@ -2,9 +2,8 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Configuration;
-using Paxi.Actors.Remoting;
 
-namespace Paxi.Remoting.Transport.Network;
+namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// The settings that <see cref="SocketTransport"/> reads from <c>akka.remote.dot-netty.tcp</c>. Their names and

@@ -1,7 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Translates plain commands into the <see cref="Conditional"/>s that protocols without a total order accept, and

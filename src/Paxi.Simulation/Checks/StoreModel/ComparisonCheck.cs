@@ -1,6 +1,4 @@
-using Paxi.TestKit.Checks;
-
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>Checks the answers to conditional transactions, each of which writes a unique value.</summary>
 internal sealed class ComparisonCheck : Check

@@ -1,6 +1,4 @@
-using Paxi.TestKit.Checks;
-
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Checks, where each key has its own log, that a leased key lasts its time to live, counted in true time from when its

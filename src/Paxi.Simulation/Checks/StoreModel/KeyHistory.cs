@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Every state that some keys have had. It executes the decided commands in a store of its own, so it depends on no

@@ -1,6 +1,4 @@
-using Paxi.TestKit.Checks;
-
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Checks, where each key has its own log, that the revisions which clients see at any replica grow with every write of

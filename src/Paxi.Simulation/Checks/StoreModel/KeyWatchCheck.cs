@@ -1,7 +1,6 @@
 using Paxi.Actors.Store;
-using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Checks, where each key has its own log, that each watch event is a real state of the key, later than the watch's

@@ -1,6 +1,4 @@
-using Paxi.TestKit.Checks;
-
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Checks, from what clients saw, that each fencing token has one holder and that tokens grow with the revisions.

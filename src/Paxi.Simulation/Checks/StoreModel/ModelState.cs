@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Paxi.Actors.Store;
 
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>An immutable state of the reference model of the store. It keeps all keys of every revision.</summary>
 internal sealed record ModelState

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Executes one command on the reference model of the store. It shares the command and result types with the store, but

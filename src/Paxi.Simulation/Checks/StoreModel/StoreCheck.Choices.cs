@@ -1,8 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>Checks what no client requests: the enabling of revisions, lease expiry and compaction.</summary>
 internal sealed partial class StoreCheck

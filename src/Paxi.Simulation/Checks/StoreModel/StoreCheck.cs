@@ -1,12 +1,9 @@
 using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Checks every reply against the model. The model executes the clients' commands in the order in which they first take

@@ -3,7 +3,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// What the store may choose, within bounds that the check enforces: the ID of a lease, when a lease expires, and how

@@ -2,9 +2,8 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
 
-namespace Paxi.Simulation.StoreModel;
+namespace Paxi.TestKit.Checks;
 
 /// <summary>
 /// Formats commands and replies. Two replies are equal if their texts are, because the text has every checked field.

@@ -3,10 +3,8 @@ using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Remoting.Configuration;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Implements <c>--set</c>: settings that override the randomly generated ones.</summary>
 internal static class GivenSettings

@@ -1,11 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Sessions;
 using Paxi.Actors.StateMachines;
-using Paxi.Core.Commands;
-using Paxi.TestKit.Simulation;
+using Paxi.Actors.Store;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Tracks and checks sweeps, in which a new epoch erases deleted keys. The log of an erased key starts again, so the

@@ -2,9 +2,8 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Checks;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <content>Passes the steps of instances (as in EPaxos) and of multi-version registers to the checks.</content>
 internal sealed partial class NodeObserver

@@ -4,10 +4,9 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Observes the roles of one incarnation of a replica. It passes each step to the checks, counts it, and lets a fault

@@ -4,7 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Links;
 using Envelope = Paxi.Actors.Links.Envelope;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Carries a replica's messages to its peers, and loses its replies to clients.</summary>
 internal sealed class PeersOnlyTransport(ITransport transport) : ITransport

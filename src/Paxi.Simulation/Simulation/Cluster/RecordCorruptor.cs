@@ -1,10 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Damages records that a replica must be able to repair: parts of its snapshot, and entries that its disk knows to be

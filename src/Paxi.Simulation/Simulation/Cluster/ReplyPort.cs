@@ -1,7 +1,7 @@
 using Akka.Actor;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Receives replies that no actor waits for. They are delivered at once, on the world's thread, without a mailbox.

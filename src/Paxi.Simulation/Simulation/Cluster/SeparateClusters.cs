@@ -1,6 +1,4 @@
-using Paxi.TestKit.Simulation;
-
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// The clusters that the current test creates with <c>new</c>. Each has its own world, which stands still while the

@@ -4,7 +4,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Wire;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Reads one log from a simulated disk, in the layout of <see cref="LogJournal"/> and <see cref="SnapshotJournal"/>.

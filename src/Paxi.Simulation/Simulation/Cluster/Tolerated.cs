@@ -1,4 +1,4 @@
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>The failures that a simulated cluster may have recorded when it is disposed of.</summary>
 internal enum Tolerated

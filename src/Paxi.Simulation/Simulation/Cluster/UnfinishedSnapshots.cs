@@ -1,7 +1,6 @@
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Checks that the parts of abandoned snapshots do not pile up on a disk.</summary>
 internal static class UnfinishedSnapshots

@@ -1,10 +1,8 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Histories;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Cluster;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// The keys that clients write with commands that a history cannot represent, such as a <see cref="Put"/> with a lease.

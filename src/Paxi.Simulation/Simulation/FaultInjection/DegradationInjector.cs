@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.FaultInjection;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Applies a <see cref="Degradation"/>, which lasts until <see cref="FaultInjector.HealAll"/>.</summary>
 internal static class DegradationInjector

@@ -1,10 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Stamps;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.FaultInjection;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Starts a replica on an old or duplicate copy of its disk, once every other replica has stored a later state of it.

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
-using Paxi.Simulation.FaultPlans;
 
 namespace Paxi.TestKit.Simulation;
 

@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.FaultInjection;
-using Paxi.Simulation.FaultPlans;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.FaultInjection;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Injects a <see cref="GapsEvent"/>: drops some of each leader's accepts, then deposes it.</summary>
 internal sealed class GapMaker

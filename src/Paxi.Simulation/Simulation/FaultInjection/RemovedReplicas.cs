@@ -1,8 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.FaultInjection;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Makes removed replicas exit, as <c>paxi server</c> does when its roles start in an epoch in which it has lost its

@@ -1,10 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.FaultInjection;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Applies the <see cref="TransferEvent"/>s of a plan.</summary>
 internal sealed class TransferInjector(SimulatedCluster cluster, FaultInjector injector)

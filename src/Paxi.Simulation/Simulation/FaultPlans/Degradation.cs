@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Paxi.Actors;
 
-namespace Paxi.Simulation.FaultPlans;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>What happens to the replicas that a <see cref="Degradation"/> affects.</summary>
 internal enum DegradationKind : byte

@@ -2,10 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.FaultPlans;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Generates the fault plan of a run from its seed. It uses swarm testing (Groce et al., Swarm Testing, ISSTA 2012):

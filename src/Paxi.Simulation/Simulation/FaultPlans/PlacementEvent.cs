@@ -1,7 +1,6 @@
 using Paxi.Actors.Epochs;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.FaultPlans;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>An operator changes the placement rules.</summary>
 /// <param name="For">How long a refused change is requested again.</param>

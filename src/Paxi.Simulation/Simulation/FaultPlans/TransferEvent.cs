@@ -1,8 +1,7 @@
 using System.Globalization;
 using Paxi.Actors.Replicas;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.FaultPlans;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>How a leader is made to hand over.</summary>
 internal enum TransferCause : byte

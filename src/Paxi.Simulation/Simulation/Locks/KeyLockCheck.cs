@@ -1,10 +1,8 @@
 using System.Text;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Core.Commands;
 using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Locks;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>What one user believes about a lock that it has acquired.</summary>
 /// <param name="IsValid">Whether it has neither released the lock nor been told that it is lost.</param>

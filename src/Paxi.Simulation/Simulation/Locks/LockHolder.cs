@@ -2,11 +2,8 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.Core.Commands;
 
-namespace Paxi.Simulation.Locks;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Holds an acquired lock. It stands in for the client's renewal thread, which cannot run in virtual time; the

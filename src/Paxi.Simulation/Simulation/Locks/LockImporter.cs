@@ -1,11 +1,8 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Core.Commands;
-using Paxi.Simulation.Workloads;
 
-namespace Paxi.Simulation.Locks;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Imports outdated records with the logic of <c>paxi import</c>. One is of the lock for which the other users contend.

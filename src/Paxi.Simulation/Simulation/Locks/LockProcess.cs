@@ -1,10 +1,8 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Locks;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>A bug that a test plants between the logic of the locks and the store.</summary>
 internal sealed record LockBug

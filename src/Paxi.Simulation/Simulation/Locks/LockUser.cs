@@ -1,9 +1,7 @@
 using Paxi.Actors.Replicas;
-using Paxi.Client.KeyLocks;
-using Paxi.Simulation.Workloads;
-using Paxi.TestKit.Simulation;
+using Paxi.Actors.Store;
 
-namespace Paxi.Simulation.Locks;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>What the users of locks in one run have in common.</summary>
 /// <param name="MayBegin">Returns false when no further round may begin.</param>

@@ -1,11 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Core.Commands;
-using Paxi.Simulation.Workloads;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Locks;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Adds clients that contend for locks to a run of a protocol without a total order.</summary>
 internal sealed class LockWorkload

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Gateway;
 
-namespace Paxi.Simulation.Recording;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Selects the steps of a failed run that explain its violation, and formats them as text.</summary>
 internal static class FailureTrace

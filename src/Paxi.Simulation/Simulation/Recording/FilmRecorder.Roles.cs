@@ -4,11 +4,11 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Transcripts;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.Transcripts;
 
-namespace Paxi.Simulation.Recording;
+namespace Paxi.TestKit.Simulation;
 
 /// <content>
 /// Records the protocol steps for the replay. The recorder is the last check, so a new violation is that step's.

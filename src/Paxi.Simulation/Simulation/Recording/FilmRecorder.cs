@@ -1,11 +1,10 @@
 using System.Runtime.CompilerServices;
-using Paxi.Simulation.Transcripts;
-using Paxi.Simulation.World;
 using Paxi.TestKit.Checks;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Transcripts;
+using Paxi.TestKit.World;
 using Envelope = Paxi.Actors.Links.Envelope;
 
-namespace Paxi.Simulation.Recording;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Records a cluster's events in a <see cref="FilmReel"/>, for the animated replay of a run. It only observes: it sends

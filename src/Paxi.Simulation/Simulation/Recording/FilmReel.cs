@@ -2,7 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 
-namespace Paxi.Simulation.Recording;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>The text above a film, which is the animated replay of a run.</summary>
 /// <param name="Title">The name of the run.</param>

@@ -1,6 +1,6 @@
 using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Recording;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>The kind of a step. <c>web/film/film.ts</c> must list the same kinds in the same order.</summary>
 internal enum StepKind

@@ -7,12 +7,11 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Client.Sessions;
-using Paxi.Core.Commands;
-using Paxi.Simulation.Transcripts;
+using Paxi.Actors.Store;
 using Paxi.TestKit.Checks;
+using Paxi.TestKit.Transcripts;
 
-namespace Paxi.Simulation.Recording;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Finds the keys and slots that a message of any protocol concerns, for the replay of a run. It reflects over the

@@ -3,7 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Checks that every healthy replica serves writes and reads of the key-value store.</summary>
 internal sealed class AvailabilityProbe(RunContext run, ProbeClients probes)

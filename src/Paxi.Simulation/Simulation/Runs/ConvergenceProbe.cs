@@ -2,9 +2,8 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.TestKit.Histories;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// For protocols that guarantee only convergence: once writes have stopped, all replicas must hold the same state and

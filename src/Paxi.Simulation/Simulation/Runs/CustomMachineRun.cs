@@ -3,9 +3,8 @@ using Akka.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>The commands of a run that replicates a custom state machine.</summary>
 internal sealed class CustomMachineRun(RunContext run, ProbeClients probes)

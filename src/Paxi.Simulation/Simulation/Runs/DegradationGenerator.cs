@@ -2,11 +2,8 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Adds the families <c>degraded</c> and <c>large</c> to a plan: to every run that names them, and to some runs of the

@@ -3,11 +3,8 @@ using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.FaultInjection;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Checks the <see cref="LatencyBounds"/> under a lasting fault, which begins while clients work at every replica. Each

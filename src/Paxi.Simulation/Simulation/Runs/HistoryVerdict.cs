@@ -1,8 +1,7 @@
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Checks the history of a run for linearizability, if the protocol guarantees it.</summary>
 internal sealed class HistoryVerdict(RunContext run)

@@ -1,7 +1,6 @@
 using Paxi.Actors.Epochs;
-using Paxi.Simulation.FaultPlans;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Checks that the voters finish or roll back a placement change whose coordinator (driver) dies. The change moves a

@@ -2,11 +2,8 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Adds locks, imports, times to live and a lost zone to some swarm runs, if the protocol can erase and lose keys. Only

@@ -2,11 +2,8 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Simulation.Workloads;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>The part of <see cref="WorkloadKind.Store"/> that uses the revisions and leases of single keys.</summary>
 internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)

@@ -3,11 +3,9 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Simulation.StoreModel;
-using Paxi.Simulation.Workloads;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// The part of <see cref="WorkloadKind.Store"/> that watches the keys of <see cref="KeyRevisionClient"/>.

@@ -1,9 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Simulation.StoreModel;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Checks the watches of single keys after the random faults have ended. Each trial has one known fault, so it can

@@ -1,7 +1,4 @@
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
-
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// How long an operation may take in a degraded cluster. Every term comes from the run's settings, links and disks.

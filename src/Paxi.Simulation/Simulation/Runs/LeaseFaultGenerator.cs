@@ -1,9 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Adds the family <c>leases</c> to a plan: to every run that names it, and to some runs of the swarm if the protocol

@@ -1,6 +1,4 @@
-using Paxi.Simulation.FaultInjection;
-
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// The liveness phase. All faults that the plan heals have healed, so the clients' requests must complete.

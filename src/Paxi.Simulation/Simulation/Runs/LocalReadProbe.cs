@@ -2,7 +2,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// If objects move between logs, the replicas' final states cannot be compared, so their answers are compared.

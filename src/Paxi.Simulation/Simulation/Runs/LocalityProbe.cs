@@ -1,9 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Checks that clients return to their own zone after a failover, if objects have owners.</summary>
 internal sealed class LocalityProbe(RunContext run)

@@ -1,10 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
-using Paxi.Client.KeyLocks;
-using Paxi.Core.Commands;
-using Paxi.Simulation.Locks;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Checks that the replicas release the locks of dead holders, although nobody contends for them.</summary>
 internal sealed class LockExpiryProbe(RunContext run, ProbeClients probes)

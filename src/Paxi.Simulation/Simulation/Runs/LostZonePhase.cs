@@ -1,11 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Changes;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.Locks;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// The last phase of some runs. While clients use and import locks, a zone is cut off, dies and is removed, as with

@@ -3,10 +3,8 @@ using System.Globalization;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Generates the additional swarm choices for a protocol in which each object has a log and an owner: the cluster

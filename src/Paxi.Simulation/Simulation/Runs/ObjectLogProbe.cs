@@ -4,9 +4,8 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>The additional liveness checks for protocols in which each object has its own log and owner.</summary>
 internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)

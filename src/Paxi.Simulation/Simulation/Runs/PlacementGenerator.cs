@@ -3,11 +3,8 @@ using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Shared;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Gives a run random placement rules, and changes them while the other faults happen.</summary>
 /// <param name="random">A generator that nothing else uses.</param>

@@ -1,9 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>The clients that the liveness phase adds to find out whether the cluster serves requests.</summary>
 internal sealed class ProbeClients(RunContext run)

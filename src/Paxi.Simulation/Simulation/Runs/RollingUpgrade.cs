@@ -1,10 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Replaces <see cref="RunOptions.UpgradeFrom"/> on one replica after another while clients work.</summary>
 internal sealed class RollingUpgrade(RunContext run)

@@ -1,11 +1,8 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Locks;
-using Paxi.Simulation.StoreModel;
-using Paxi.Simulation.Workloads;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>The clients that work while faults come and go, and the count of their operations.</summary>
 internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)

@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
-using Paxi.Shared;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>What all parts of a run share: its options, its cluster, and the way to let virtual time pass.</summary>
 internal sealed class RunContext(

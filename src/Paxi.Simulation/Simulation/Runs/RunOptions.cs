@@ -212,7 +212,7 @@ public sealed record RunOptions
     internal Func<Actors.Store.StoreResult, Actors.Store.StoreResult>? MisreadWatch { get; init; }
 
     /// <summary>A bug to plant in the clients of <see cref="WorkloadKind.Locks"/>.</summary>
-    internal Paxi.Simulation.Locks.LockBug? LockBug { get; init; }
+    internal Paxi.TestKit.Simulation.LockBug? LockBug { get; init; }
 
     /// <summary>The feature level of a protocol with placement rules; null to let the seed choose.</summary>
     internal int? Level { get; init; }

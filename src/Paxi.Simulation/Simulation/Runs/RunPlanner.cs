@@ -2,12 +2,8 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.FaultPlans;
-using Paxi.Simulation.Workloads;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Checks the options of a run against its protocol, and generates the fault plan of its seed.</summary>
 internal static class RunPlanner

@@ -3,7 +3,7 @@ using System.Text;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Generates the settings of a run, as HOCON for the section <c>paxi</c>. Windows, batches and snapshots are small, so

@@ -3,11 +3,9 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.FaultPlans;
-using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Checks that transactions on shared keys make progress under load while no fault is active. Each writes a new key,

@@ -1,10 +1,6 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Simulation.Cluster;
-using Paxi.Simulation.Recording;
-using Paxi.Simulation.Runs;
-using Paxi.Simulation.Workloads;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.World;

@@ -1,14 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Remoting.Configuration;
 using Paxi.TestKit.Checks;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Writes what the roles report about their logs as JSON Lines, for an external checker. <c>spec/README.md</c>

@@ -2,11 +2,9 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
-using Paxi.Simulation.StoreModel;
-using Paxi.Simulation.Workloads;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>The part of <see cref="WorkloadKind.Store"/> for protocols with a total order.</summary>
 internal sealed class StoreRun(RunContext run, ProbeClients probes)

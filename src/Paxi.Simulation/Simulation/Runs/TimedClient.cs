@@ -3,9 +3,8 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Runs;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>A sequential client of the degraded phase. It repeats each operation until that is done.</summary>
 /// <param name="replica">The only replica that it knows; null if it knows all.</param>

@@ -2,9 +2,8 @@ using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Workloads;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// A simulated client of etcd's lock recipe. Each contender writes the key <c>name/lease</c>. The lowest create

@@ -1,4 +1,4 @@
-namespace Paxi.Simulation.Workloads;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>What a run needs to know about each of its sequential clients.</summary>
 internal interface IRunClient

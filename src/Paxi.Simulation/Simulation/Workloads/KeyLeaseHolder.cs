@@ -3,10 +3,8 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Workloads;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// A sequential client that puts a key with a lease, renews it in time or at the last moment, reads it just before its

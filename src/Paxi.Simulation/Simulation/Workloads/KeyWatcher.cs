@@ -1,10 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Client.WatchesAndLeases;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Workloads;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Watches a range with the client's own <see cref="KeyCursor"/>, until it is stopped.</summary>
 /// <param name="received">Takes each batch, with the command whose reply caused it.</param>

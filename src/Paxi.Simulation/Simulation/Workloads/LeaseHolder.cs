@@ -2,9 +2,8 @@ using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Workloads;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Gets a lease, attaches keys to it, renews it in time or too late, and revokes or abandons it.</summary>
 internal sealed class LeaseHolder(StoreContext context, SimulatedClient client, SeededRandom random, long number)

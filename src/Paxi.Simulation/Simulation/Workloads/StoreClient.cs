@@ -4,11 +4,9 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Client.Sessions;
-using Paxi.Simulation.StoreModel;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Workloads;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>What the clients of one run have in common.</summary>
 /// <param name="TryBeginOperation">Takes one operation from the budget; false if none is left.</param>

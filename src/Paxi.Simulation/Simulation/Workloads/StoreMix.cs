@@ -1,8 +1,7 @@
 using System.Globalization;
 using Paxi.Actors.Replicas;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Workloads;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// The random parameters of <see cref="WorkloadKind.Store"/>, in addition to the pace, keys and read modes.

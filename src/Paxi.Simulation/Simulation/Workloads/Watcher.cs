@@ -1,11 +1,9 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Simulation.StoreModel;
-using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Checks;
 
-namespace Paxi.Simulation.Workloads;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// Keeps a copy of a range: scans it, follows its changes from a cursor, and starts again when its revision was

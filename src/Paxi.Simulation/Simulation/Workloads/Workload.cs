@@ -5,8 +5,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Simulation.StoreModel;
-using Paxi.Simulation.Workloads;
+using Paxi.TestKit.Checks;
 
 namespace Paxi.TestKit.Simulation;
 

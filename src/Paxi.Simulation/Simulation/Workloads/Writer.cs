@@ -1,9 +1,8 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
-using Paxi.TestKit.Simulation;
 
-namespace Paxi.Simulation.Workloads;
+namespace Paxi.TestKit.Simulation;
 
 /// <summary>Reads and writes with every command and option, also in ways that the store must refuse.</summary>
 internal sealed class Writer(StoreContext context, SimulatedClient client, SeededRandom random, long number)

@@ -1,5 +1,4 @@
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Epochs.Messages;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Epochs.Components;

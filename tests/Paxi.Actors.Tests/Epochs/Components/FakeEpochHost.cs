@@ -1,5 +1,5 @@
 using Akka.Event;
-using Paxi.Actors.Epochs.State;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Wire;
 

@@ -1,4 +1,4 @@
-using Paxi.TestKit;
+using Paxi.TestKit.Ports;
 
 namespace Paxi.Processes.Tests.Robustness;
 

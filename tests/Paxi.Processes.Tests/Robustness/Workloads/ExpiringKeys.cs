@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Core.Commands;
-using Paxi.Simulation.StoreModel;
+using Paxi.TestKit.Checks;
 
 namespace Paxi.Processes.Tests.Robustness;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Paxi.Simulation.Locks;
+using Paxi.TestKit.Simulation;
 
 namespace Paxi.Processes.Tests.Robustness;
 

@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Simulation.Locks;
+using Paxi.TestKit.Simulation;
 
 namespace Paxi.Processes.Tests.Robustness;
 

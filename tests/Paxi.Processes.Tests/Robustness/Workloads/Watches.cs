@@ -1,6 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
-using Paxi.Simulation.StoreModel;
+using Paxi.TestKit.Checks;
 
 namespace Paxi.Processes.Tests.Robustness;
 

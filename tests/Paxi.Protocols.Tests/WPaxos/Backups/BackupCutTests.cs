@@ -1,8 +1,7 @@
 using Paxi.Actors.Backups;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Epochs.KeyGenerations;
+using Paxi.Actors.Epochs;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos.Backups;

@@ -2,7 +2,6 @@ using Paxi.Actors.Backups;
 using Paxi.Actors.Clients;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
-using Paxi.Protocols.WPaxos.Messages;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos.Backups;

@@ -1,7 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
-using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
 using Xunit;

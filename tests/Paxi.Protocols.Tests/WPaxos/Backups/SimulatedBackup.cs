@@ -2,7 +2,7 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Backups;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Roles;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.TestKit.Simulation;
 

@@ -1,8 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Quorums;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The state in which phase 1 is won, but the previous owner may still read under its lease (rule 4 in

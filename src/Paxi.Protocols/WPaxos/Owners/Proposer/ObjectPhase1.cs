@@ -1,10 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
-using Paxi.Protocols.Common.Paxos;
-using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.Paxos;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The promises that a replica has collected for an object, with the vote of the highest ballot for each open slot

@@ -1,10 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// An owner's open proposals for one object. They may reach a quorum in any order, but leave in order.

@@ -1,13 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.Common.Paxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Topology;
-using Paxi.Shared;
+using Paxi.Protocols.Paxos;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The leader of one object (WPaxos, section 3). It steals the object with phase 1 if this replica does not own it, and

@@ -4,7 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The initial state of an owner actor. As a message, it gives a retired actor its next object.</summary>
 /// <param name="Owned">The ballot in which this replica owns the object; zero when it does not.</param>

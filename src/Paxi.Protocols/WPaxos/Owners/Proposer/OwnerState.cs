@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// A state of an <see cref="OwnerActor"/>, which lists the transitions. The states of the two phases are

@@ -1,10 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Phase 2 of one object in one ballot, like a Raft leader's term. It first proposes the votes that phase 1 found

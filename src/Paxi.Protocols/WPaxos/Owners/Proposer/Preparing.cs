@@ -2,11 +2,9 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.Common.Paxos;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Takeovers;
+using Paxi.Protocols.Paxos;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Phase 1a of one object: asks its voters for promises, and retransmits until a quorum has promised.

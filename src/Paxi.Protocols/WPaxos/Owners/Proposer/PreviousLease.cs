@@ -1,9 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Shared;
+using Paxi.Actors.Replicas;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Finds from the promises whether the previous owner may hold a lease (rule 4 in LeaseMessages.cs).</summary>
 internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)

@@ -1,7 +1,6 @@
 using Akka.Actor;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>A state of a <see cref="TransactionLock"/>, which lists the transitions.</summary>
 internal abstract class TieState

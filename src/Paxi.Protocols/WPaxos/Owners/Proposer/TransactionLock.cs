@@ -1,6 +1,4 @@
-using Paxi.Protocols.WPaxos.Messages;
-
-namespace Paxi.Protocols.WPaxos.Owners.Proposer;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Tracks whether a transaction keeps the owner from serving requests. It can do so in two ways.

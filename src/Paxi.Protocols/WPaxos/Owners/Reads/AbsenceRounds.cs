@@ -1,12 +1,8 @@
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Replication;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Reads;
+namespace Paxi.Protocols.WPaxos;
 
 // Reading an object that was never written, without storing anything.
 //

@@ -1,13 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Replication;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Shared;
-using Paxi.Shared;
 
-namespace Paxi.Protocols.WPaxos.Owners.Reads;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The read leases that this replica holds, and the objects that they cover (rule 2 in LeaseMessages.cs).

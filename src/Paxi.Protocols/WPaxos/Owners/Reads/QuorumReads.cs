@@ -3,12 +3,8 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Replication;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Reads;
+namespace Paxi.Protocols.WPaxos;
 
 // Reading another replica's object from the nearest quorum (spec/reads.qnt).
 //

@@ -1,10 +1,6 @@
 using Paxi.Actors.Rounds;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Replication;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Reads;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Reads that are confirmed together. One refusal removes a read, so the remaining ones are confirmed by every member

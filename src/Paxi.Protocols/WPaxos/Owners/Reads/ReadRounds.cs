@@ -1,11 +1,8 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Replication;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
 
-namespace Paxi.Protocols.WPaxos.Owners.Reads;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Serves linearizable reads without a log entry. A phase-2 quorum, as in Raft's ReadIndex, or a lease confirms that

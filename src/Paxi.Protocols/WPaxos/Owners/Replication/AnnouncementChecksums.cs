@@ -1,8 +1,6 @@
 using Paxi.Actors.Quorums;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
 
-namespace Paxi.Protocols.WPaxos.Owners.Replication;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Keeps a checksum of all announcements to each member, with which it detects a lost one.</summary>
 internal sealed class AnnouncementChecksums(RouterContext router)

@@ -1,11 +1,9 @@
 using System.Runtime.InteropServices;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Shared;
+using Paxi.Actors.Store;
 
-namespace Paxi.Protocols.WPaxos.Owners.Replication;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Announces the decisions of the owner actors.

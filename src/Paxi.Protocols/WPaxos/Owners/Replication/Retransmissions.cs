@@ -1,8 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Rounds;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
 
-namespace Paxi.Protocols.WPaxos.Owners.Replication;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Chooses the rounds to retransmit. If answers are late because of overload, repeating every round at each interval

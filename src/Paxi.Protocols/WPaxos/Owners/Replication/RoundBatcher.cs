@@ -1,11 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Replication;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The proposals or reads that wait for the next flush. The answers to a round are counted against one quorum system,

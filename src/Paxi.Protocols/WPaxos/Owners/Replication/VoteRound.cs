@@ -1,11 +1,8 @@
 using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Rounds;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Replication;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Counts the votes for one <see cref="Accepts"/>, which has proposals for any number of objects.</summary>
 /// <param name="owners">The owner actor of each proposal.</param>

@@ -1,10 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.Rounds;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Replication;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Phase 2a for all objects. It batches the proposals of the owner actors into rounds, each of which costs an acceptor

@@ -1,9 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.RouterState;
+namespace Paxi.Protocols.WPaxos;
 
 // Why one of two competing transactions always finishes.
 //

@@ -1,17 +1,14 @@
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Proposer;
-using Paxi.Protocols.WPaxos.Owners.Routing;
 
-namespace Paxi.Protocols.WPaxos.Owners.RouterState;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Starts the router's owner actors on demand, and passes requests and ballots to them. An idle actor is passivated:
 /// its state moves into a row of the <see cref="OwnerTable"/>, and the actor is stopped or reused. The pool asks
-/// for that with <see cref="Rest"/>, and the actor agrees with <see cref="Messages.Retire"/>.
+/// for that with <see cref="Rest"/>, and the actor agrees with <see cref="Retire"/>.
 /// </summary>
 /// <param name="hasFixedOwners">Whether the owners are fixed by a <see cref="PartitionMap"/>.</param>
 internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool hasFixedOwners)
@@ -117,7 +114,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
     /// Acquires the object without a request. If it is already owned here, an abandoned transaction may have locked it,
     /// which its owner actor then reports.
     /// </summary>
-    public void TakeOver(ObjectKey key) => Claim(key).Tell(Messages.TakeOver.Instance, router.Actor);
+    public void TakeOver(ObjectKey key) => Claim(key).Tell(Paxi.Protocols.WPaxos.TakeOver.Instance, router.Actor);
 
     /// <summary>Sends the message to the object's owner actor, if there is one.</summary>
     public void Tell(ObjectKey key, object message) => Table.Find(key)?.Actor.Tell(message, router.Actor);

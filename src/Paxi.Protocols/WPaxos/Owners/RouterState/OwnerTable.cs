@@ -2,10 +2,8 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners.Proposer;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Owners.RouterState;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// A replica's view of who owns an object. It has only 16 bytes, because there may be a million rows.

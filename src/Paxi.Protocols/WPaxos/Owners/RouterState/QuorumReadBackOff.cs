@@ -1,4 +1,4 @@
-namespace Paxi.Protocols.WPaxos.Owners.RouterState;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Sends the reads of an object straight to its owner while quorums refuse them, because a refused read pays for both

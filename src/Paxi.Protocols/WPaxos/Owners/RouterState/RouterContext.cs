@@ -6,10 +6,8 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Common;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.RouterState;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The state and services that the components of a <see cref="RouterActor"/> share.</summary>
 internal sealed class RouterContext
@@ -24,7 +22,7 @@ internal sealed class RouterContext
         (_clock, _timers) = (actor.System.Clock(), timers);
         _keys = replica.KeyQuorums;
         Neighbours = new Neighbours(replica.Self, _keys, options.ElectionTimeout, options.IsThrifty);
-        Demand = options is { IsAdaptive: true, Policy: Policies.StealPolicies.Share }
+        Demand = options is { IsAdaptive: true, Policy: StealPolicies.Share }
             ? new ZoneDemand(replica.Self, options.ElectionTimeout, Now)
             : null;
         Contended = new ContendedObjects(this);

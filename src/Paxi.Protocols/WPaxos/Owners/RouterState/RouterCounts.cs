@@ -3,7 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.WPaxos.Owners.RouterState;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The counters in the router's status. Most are also metrics of the meter <c>Paxi</c>.</summary>
 internal sealed class RouterCounts(ReplicaId self)

@@ -1,6 +1,6 @@
 using Paxi.Actors;
 
-namespace Paxi.Protocols.WPaxos.Owners.RouterState;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Estimates how many requests a second each zone makes, for all objects together. The policy <c>share</c> divides a

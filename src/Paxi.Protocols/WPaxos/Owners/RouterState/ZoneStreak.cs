@@ -1,4 +1,4 @@
-namespace Paxi.Protocols.WPaxos.Owners.RouterState;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Detects that a rarely used object is used from one other zone only. Unlike a steal policy, it is small enough to

@@ -1,7 +1,6 @@
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
 
-namespace Paxi.Protocols.WPaxos.Owners.Routing;
+namespace Paxi.Protocols.WPaxos;
 
 // paxi status --id Z.N counts the keys that wait to return as away-from-home. Some return only after their next use.
 

@@ -1,11 +1,9 @@
 using Paxi.Actors;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Policies;
+using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.WPaxos.Owners.Routing;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Moves each object of this replica towards the source of its requests (WPaxos, section 5).

@@ -4,7 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.WPaxos.Owners.Routing;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Maps objects to owners when the configuration fixes them. The zone is chosen by key range or by consistent hashing

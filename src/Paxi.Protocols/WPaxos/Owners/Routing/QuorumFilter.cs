@@ -1,10 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Routing;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Tells the clients of this replica which of their commands lack a quorum. While the replica serves other keys, it

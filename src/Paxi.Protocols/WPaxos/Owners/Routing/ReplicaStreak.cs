@@ -1,6 +1,6 @@
 using Paxi.Actors;
 
-namespace Paxi.Protocols.WPaxos.Owners.Routing;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Detects that all requests for an object have come through the same replica for a while. Clients whose replica failed

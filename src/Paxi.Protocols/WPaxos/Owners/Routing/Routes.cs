@@ -1,14 +1,10 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Reads;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Takeovers;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Routing;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Decides where a request is served: by a local owner actor, or by a replica to which it is forwarded. The first

@@ -5,10 +5,8 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Shared;
 
-namespace Paxi.Protocols.WPaxos.Owners.Routing;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The router's part in sweeps (SweepMessages.cs). It stops requests for keys that are about to be erased. It also

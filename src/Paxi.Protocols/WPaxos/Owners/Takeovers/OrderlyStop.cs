@@ -2,13 +2,8 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Replication;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
-using Paxi.Protocols.WPaxos.Owners.Transactions;
 
-namespace Paxi.Protocols.WPaxos.Owners.Takeovers;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Prepares a replica for an orderly stop, so that no request waits for a failure timeout. The replica finishes its

@@ -1,11 +1,6 @@
 using Paxi.Actors;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Routing;
-using Paxi.Protocols.WPaxos.Owners.Topology;
-using Paxi.Protocols.WPaxos.Owners.Transactions;
 
-namespace Paxi.Protocols.WPaxos.Owners.Takeovers;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The router's part when an object changes its owner. It relays the phase 1 messages of the owner actors, records the

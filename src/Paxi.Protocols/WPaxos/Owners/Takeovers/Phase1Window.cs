@@ -1,12 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Owners.Proposer;
-using Paxi.Protocols.WPaxos.Owners.Replication;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Takeovers;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Limits how many objects of one placement rule are in phase 1 at a time. Phase 1 takes messages for each object, and

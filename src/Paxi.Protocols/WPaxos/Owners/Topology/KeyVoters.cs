@@ -4,7 +4,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
 
-namespace Paxi.Protocols.WPaxos.Owners.Topology;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// This replica's view of the voters of the keys under one placement rule: whether they have quorums, whom to ask for

@@ -1,10 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.Takeovers;
 
-namespace Paxi.Protocols.WPaxos.Owners.Topology;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Tracks the suspected replicas and the distances of the zones, and keeps the <see cref="KeyVoters"/> of each

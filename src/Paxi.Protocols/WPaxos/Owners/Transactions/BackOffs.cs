@@ -1,10 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Topology;
 
-namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The failed attempts that wait for a retry, with at most one settlement for each tied object.</summary>
 internal sealed class BackOffs(RouterContext router)

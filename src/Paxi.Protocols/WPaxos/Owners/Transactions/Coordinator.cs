@@ -1,16 +1,12 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Routing;
-using Paxi.Protocols.WPaxos.Owners.Takeovers;
-using Paxi.Shared;
-using static Paxi.Protocols.WPaxos.Owners.Transactions.TransactionStep;
+using static Paxi.Protocols.WPaxos.TransactionStep;
 
-namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Runs transactions over several objects as a two-phase commit, and settles (completes or abandons) those that were
@@ -51,7 +47,7 @@ internal sealed class Coordinator(
     /// <summary>The election timeouts for which an attempt may make no progress, and a transaction may wait.</summary>
     private const int ProgressTimeouts = 3;
 
-    /// <summary>The <see cref="Actors.Epochs.Epoch.Level"/> from which all replicas know shares with changes.</summary>
+    /// <summary>The <see cref="Epoch.Level"/> from which all replicas know shares with changes.</summary>
     private const int GroupLevel = 6;
 
     private readonly TransactionQueue _queue = new();

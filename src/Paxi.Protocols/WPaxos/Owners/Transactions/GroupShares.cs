@@ -1,7 +1,6 @@
 using Paxi.Actors.Commands;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Builds the shares (log records) of a group. Each has only the changes of its own object.</summary>
 /// <param name="places">The next slot of each object, the primary first.</param>

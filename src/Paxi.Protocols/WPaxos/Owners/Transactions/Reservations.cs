@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>A lock table, which grants each object to one local transaction at a time, in FIFO order.</summary>
 internal sealed class Reservations

@@ -1,9 +1,8 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>One attempt of the <see cref="Coordinator"/> at a transaction over several objects.</summary>
 /// <param name="number">The attempt's number, which is unique until the roles restart.</param>

@@ -1,6 +1,6 @@
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// The transactions that wait for the objects of running groups, in the order of their arrival. They reserve nothing

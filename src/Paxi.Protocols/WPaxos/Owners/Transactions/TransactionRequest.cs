@@ -1,9 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>A transaction that a client has requested, across its attempts at this replica.</summary>
 /// <param name="Objects">In ascending order. The sessions of the first one record the outcome.</param>

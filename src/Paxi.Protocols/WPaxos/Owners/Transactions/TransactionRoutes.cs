@@ -1,11 +1,8 @@
 using Paxi.Actors;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.Gateway;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.WPaxos.Messages;
-using Paxi.Protocols.WPaxos.Owners.RouterState;
-using Paxi.Protocols.WPaxos.Owners.Routing;
 
-namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Decides where a transaction runs, and whether this replica may take its objects.</summary>
 internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, Routes routes, TransactionMoves moves)

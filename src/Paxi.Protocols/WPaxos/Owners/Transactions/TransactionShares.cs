@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Commands;
-using Paxi.Protocols.WPaxos.Messages;
 
-namespace Paxi.Protocols.WPaxos.Owners.Transactions;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Builds a refusal, and the shares (log records) of a transaction below feature level 6.</summary>
 /// <param name="places">The next slot of each object, the primary first.</param>
