@@ -11,7 +11,7 @@ namespace Paxi.Upgrade;
 /// </summary>
 internal sealed class Replicas : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("paxi-upgrade-").FullName;
     private readonly Deployment _deployment;
@@ -32,7 +32,7 @@ internal sealed class Replicas : IAsyncDisposable
 
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(15) };
 
-    public static Task UntilAsync(string what, Func<Task<bool>> holds) => new Polling(Patience).UntilAsync(holds, what);
+    public static Task UntilAsync(string what, Func<Task<bool>> holds) => new Polling(WaitTimeout).UntilAsync(holds, what);
 
     public string Id(int index) => _deployment.Addresses.Id(index);
 
@@ -68,7 +68,7 @@ internal sealed class Replicas : IAsyncDisposable
     {
         await ThrowIfExitedAsync(index);
         _running[index].SendTerminate();
-        await _running[index].ExitStatusAsync(Patience);
+        await _running[index].ExitStatusAsync(WaitTimeout);
     }
 
     public Task KillAsync(int index) => _running[index].KillAsync();
@@ -158,7 +158,7 @@ internal sealed class Replicas : IAsyncDisposable
     {
         if (_running[index] is { HasExited: true } process)
         {
-            throw new UpgradeException($"{Id(index)} exited with status {await process.ExitStatusAsync(Patience)}; "
+            throw new UpgradeException($"{Id(index)} exited with status {await process.ExitStatusAsync(WaitTimeout)}; "
                 + $"its last output: {string.Join(" | ", process.Lines.TakeLast(5))}");
         }
     }

@@ -28,7 +28,7 @@ public sealed class LineLengthTests
     [InlineData("Paxi.Actors", "Journal/")]
     [InlineData("Paxi.Actors", "Links/")]
     [InlineData("Paxi.Actors", "Logs/")]
-    [InlineData("Paxi.Actors", "OwnMachines/")]
+    [InlineData("Paxi.Actors", "CustomStateMachines/")]
     [InlineData("Paxi.Actors", "Replicas/")]
     [InlineData("Paxi.Actors", "Rounds/")]
     [InlineData("Paxi.Actors", "StateMachines/")]

@@ -9,11 +9,11 @@ public sealed class RaftTests
 {
     private const string SimpleApi = "Paxi.Actors.Simple";
 
-    /// <summary>The types in the signatures of the simple API that a protocol needs, and the clock.</summary>
+    /// <summary>The types in the signatures of the simple API that a protocol needs, and two tools.</summary>
     private static readonly string[] s_allowed =
     [
-        "Ballot", "Batch", "InvariantViolationException", "LogEntry", "ProtocolPromises", "ReplicaId",
-        "ReplicaInvariant", "RoleActor.Now",
+        "Ballot", "Batch", "CongestionWindow", "InvariantViolationException", "LogEntry", "ProtocolPromises",
+        "ReplicaId", "ReplicaInvariant", "RoleActor.Now",
     ];
 
     [Fact]

@@ -55,7 +55,7 @@ public sealed class ProgramTests
         var programs = files.Where(static file => file.EndsWith(".cs", StringComparison.Ordinal))
             .GroupBy(ProgramOf)
             .Where(static program => program.Key is not null)
-            .Select(program => program.Select(file => Parse(ReadSource(revision, file), file)).ToArray())
+            .Select(program => program.Select(file => Parse(Read(revision, file), file)).ToArray())
             .Append([Parse(TagQuery, nameof(TagQuery))])
             .ToList();
         var errors = programs.SelectMany(Errors).ToList();
@@ -73,7 +73,7 @@ public sealed class ProgramTests
 
     [Fact]
     public void A_program_that_uses_an_internal_type_does_not_compile() => Assert.Contains(
-        "CS0122", Assert.Single(Errors([Parse("class C { Paxi.Protocols.Raft.RaftProtocol? _raft; }", "C.cs")])));
+        "CS0122", Assert.Single(Errors([Parse("class C { Paxi.Protocols.Abd.AbdProtocol? _abd; }", "C.cs")])));
 
     /// <summary>Files with the same result are compiled together. It is null for a file that is no sample.</summary>
     private static string? ProgramOf(string file) => file.Split('/') switch
@@ -94,12 +94,6 @@ public sealed class ProgramTests
             .Where(static found => found.Severity == DiagnosticSeverity.Error)
             .Select(static error => $"{error}");
     }
-
-    /// <summary>The code around one block of the manual needs some replica class, and names that of Raft.</summary>
-    private static string ReadSource(string revision, string file) => Read(revision, file).Replace(
-        "SimpleProtocol<RaftReplica>",
-        "SimpleProtocol<Paxi.Protocols.Tests.Samples.RotationReplica>",
-        StringComparison.Ordinal);
 
     private static string Read(string revision, string file) => revision == Present
         ? File.ReadAllText(Path.Combine(Git("rev-parse --show-toplevel"), file))

@@ -21,7 +21,7 @@ public sealed class WireTests
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(3);
 
     /// <summary>Every control message. Hyperion writes a list with the namespace and assembly of its items.</summary>
-    private static readonly Dictionary<string, IColdMessage> ControlMessages = new()
+    private static readonly Dictionary<string, IControlMessage> ControlMessages = new()
     {
         ["status-request"] = StatusRequest.Instance,
         ["status"] =
@@ -76,7 +76,7 @@ public sealed class WireTests
             $"{protocol.Name} {registry.StampTag} the stamp",
 
             // Hyperion numbers these types in the order of their registration.
-            .. registry.ColdTypes.Select((type, place) => $"{protocol.Name} cold-{place} {type.Name}"),
+            .. registry.ControlTypes.Select((type, place) => $"{protocol.Name} cold-{place} {type.Name}"),
         ];
     }
 }

@@ -297,7 +297,7 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
     private ConfigurationRoot Build(Action<PaxiConfigurationSource>? adjust = null) => (ConfigurationRoot)new ConfigurationBuilder()
         .AddPaxi(source =>
         {
-            (source.Client, source.Prefix, source.OnError, source.LoadTimeout) = (_line, _prefix, _errors.Enqueue, Eventually.Patience);
+            (source.Client, source.Prefix, source.OnError, source.LoadTimeout) = (_line, _prefix, _errors.Enqueue, Eventually.WaitTimeout);
             adjust?.Invoke(source);
         })
         .Build();

@@ -27,14 +27,14 @@ public sealed class ConnectionStringTests(ReplicaFixture replica) : IClassFixtur
         builder.Configuration.AddPaxi("shop");
         builder.Services.AddPaxiClient().AddPaxiCache().AddAkka("shop", static akka => akka
             .AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend)
-            .WithPaxiLease(new PaxiLeaseOption { OperationTimeout = Eventually.Patience }));
+            .WithPaxiLease(new PaxiLeaseOption { OperationTimeout = Eventually.WaitTimeout }));
         using var host = builder.Build();
         await host.StartAsync();
 
         Assert.Equal("red", builder.Configuration["Colour"]);
         await host.Services.GetRequiredService<IDistributedCache>().SetStringAsync("k", "v");
         var locks = new PaxiDistributedLockProvider(host.Services.GetRequiredService<IPaxiClient>());
-        await (await locks.CreateLock("one").AcquireAsync(Eventually.Patience)).DisposeAsync();
+        await (await locks.CreateLock("one").AcquireAsync(Eventually.WaitTimeout)).DisposeAsync();
         var leases = LeaseProvider.Get(host.Services.GetRequiredService<ActorSystem>());
         Assert.True(await leases.GetLease("one", PaxiLease.ConfigPath, "ann").Acquire());
         await host.StopAsync();

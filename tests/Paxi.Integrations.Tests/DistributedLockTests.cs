@@ -31,7 +31,7 @@ public sealed class DistributedLockTests(ReplicaFixture replica) : IClassFixture
         var (inside, fences) = (0, new List<long>());
         await Task.WhenAll(Enumerable.Range(0, 8).Select(async worker =>
         {
-            await using var handle = await _locks.CreateLock("turns").AcquireAsync(worker % 2 == 0 ? null : Eventually.Patience);
+            await using var handle = await _locks.CreateLock("turns").AcquireAsync(worker % 2 == 0 ? null : Eventually.WaitTimeout);
             Assert.Equal(1, Interlocked.Increment(ref inside));
             fences.Add(handle.Fence);
             Assert.True((await replica.Client.TransactIfAsync([handle.IsHeld], [])).Succeeded);
@@ -100,7 +100,7 @@ public sealed class DistributedLockTests(ReplicaFixture replica) : IClassFixture
         var onPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         handle.HandleLostToken.Register(() => onPool.SetResult(Thread.CurrentThread.IsThreadPoolThread));
         await replica.Client.DeleteRangeAsync(KeyRange.Prefix("locks/direct/"));
-        Assert.False(await onPool.Task.WaitAsync(Eventually.Patience));
+        Assert.False(await onPool.Task.WaitAsync(Eventually.WaitTimeout));
     }
 
     [Fact]

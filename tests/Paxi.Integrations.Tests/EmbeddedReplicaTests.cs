@@ -38,7 +38,7 @@ public sealed class EmbeddedReplicaTests : IAsyncLifetime
         builder.Services.AddAkka("shop", akka => akka
             .ConfigureLoggers(static loggers => loggers.ClearLoggers().AddLogger<PaxiLogger>())
             .WithRemoting("127.0.0.1", port)
-            .WithPaxiLease(new PaxiLeaseOption { OperationTimeout = Eventually.Patience })
+            .WithPaxiLease(new PaxiLeaseOption { OperationTimeout = Eventually.WaitTimeout })
             .WithPaxi(new PaxiOptions
             {
                 Self = self,
@@ -99,7 +99,7 @@ public sealed class EmbeddedReplicaTests : IAsyncLifetime
     private async Task<string?> UntilAsync(HealthStatus status)
     {
         var health = _host.Services.GetRequiredService<HealthCheckService>();
-        var report = await new Polling(Eventually.Patience)
+        var report = await new Polling(Eventually.WaitTimeout)
             .FirstAsync(() => health.CheckHealthAsync(), each => each.Status == status);
         return report.Entries["paxi-replica"].Description;
     }

@@ -5,12 +5,12 @@ namespace Paxi.Integrations.Tests;
 
 internal static class Eventually
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     public static Task TrueAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
         TrueAsync(() => Task.FromResult(condition()), what);
 
     public static Task TrueAsync(
         Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        new Polling(Patience, IntervalMilliseconds: 20).UntilAsync(condition, what);
+        new Polling(WaitTimeout, IntervalMilliseconds: 20).UntilAsync(condition, what);
 }

@@ -57,7 +57,7 @@ public sealed class KeyLockIntegrationTests : IAsyncLifetime
         var (ann, bob) = (Lease("ann", annsLine, Short), Lease("bob", section: Short));
         await Eventually.TrueAsync(() => ann.Acquire(_lost.SetResult));
         annsLine.IsCut = true;
-        Assert.IsType<LeaseTimeoutException>(await _lost.Task.WaitAsync(Eventually.Patience));
+        Assert.IsType<LeaseTimeoutException>(await _lost.Task.WaitAsync(Eventually.WaitTimeout));
 
         await ExpiredAsync();
         Assert.True(await bob.Acquire());
@@ -86,7 +86,7 @@ public sealed class KeyLockIntegrationTests : IAsyncLifetime
         Assert.True((await _replica.Client.TransactIfAsync([first.IsHeld], [new Put("k", default)])).Succeeded);
 
         first.Dispose();
-        using var second = await waiting.WaitAsync(Eventually.Patience);
+        using var second = await waiting.WaitAsync(Eventually.WaitTimeout);
         Assert.True(second.Fence > first.Fence);
         Assert.False(lost.IsCancellationRequested);
         Assert.False((await _replica.Client.TransactIfAsync([first.IsHeld], [new Put("k", default)])).Succeeded);

@@ -94,7 +94,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
         var first = Lease("ann");
         Assert.True(await first.Acquire(_lost.SetResult));
         await _systems[0].Terminate();
-        await _lost.Task.WaitAsync(Eventually.Patience);
+        await _lost.Task.WaitAsync(Eventually.WaitTimeout);
         Assert.False(first.CheckLease());
         await Assert.ThrowsAsync<LeaseException>(first.Acquire);
         Assert.False(await Lease("bob").Acquire());
@@ -120,7 +120,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
         line.Intercept = _ => new TaskCompletionSource<Reply>().Task;
         await Eventually.TrueAsync(bob.Acquire);
         Assert.False(ann.CheckLease());
-        Assert.IsType<LeaseTimeoutException>(await _lost.Task.WaitAsync(Eventually.Patience));
+        Assert.IsType<LeaseTimeoutException>(await _lost.Task.WaitAsync(Eventually.WaitTimeout));
         line.Intercept = null;
         Assert.False(await ann.Acquire());
     }
@@ -137,8 +137,8 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
 
         time.Slept = TimeSpan.FromHours(8);
         Assert.False(tenure.IsValid);
-        Assert.IsType<LeaseTimeoutException>(await _lost.Task.WaitAsync(Eventually.Patience));
-        await keeping.WaitAsync(Eventually.Patience);
+        Assert.IsType<LeaseTimeoutException>(await _lost.Task.WaitAsync(Eventually.WaitTimeout));
+        await keeping.WaitAsync(Eventually.WaitTimeout);
     }
 
     [Fact]
@@ -195,7 +195,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
         await ann.Acquire(_ => isToldTwice = true);
         await ann.Acquire(_lost.SetResult);
         await replica.Client.DeleteAsync(Key);
-        Assert.Contains("deleted", (await _lost.Task.WaitAsync(Eventually.Patience)).Message);
+        Assert.Contains("deleted", (await _lost.Task.WaitAsync(Eventually.WaitTimeout)).Message);
         Assert.False(ann.CheckLease() || isToldTwice);
         Assert.True(await ann.Acquire());
     }
@@ -251,8 +251,8 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     {
         var line = new Line(replica.Client) { Intercept = _ => new TaskCompletionSource<Reply>().Task };
         var ann = Lease("ann", line, "lease-operation-timeout = 50ms");
-        await Assert.ThrowsAsync<LeaseTimeoutException>(() => ann.Acquire().WaitAsync(Eventually.Patience));
-        await Assert.ThrowsAsync<LeaseTimeoutException>(() => ann.Release().WaitAsync(Eventually.Patience));
+        await Assert.ThrowsAsync<LeaseTimeoutException>(() => ann.Acquire().WaitAsync(Eventually.WaitTimeout));
+        await Assert.ThrowsAsync<LeaseTimeoutException>(() => ann.Release().WaitAsync(Eventually.WaitTimeout));
     }
 
     [Fact]
@@ -261,7 +261,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
         var system = Start(null, $$"""client.replicas { "1.1" = "{{replica.Address}}" }""");
         var ann = LeaseProvider.Get(system).GetLease(_name, "lease", "ann");
         Assert.True(await ann.Acquire());
-        await system.ActorOf(Props.Create(() => new Releaser(ann))).Ask<ActorIdentity>(new Identify(1), Eventually.Patience);
+        await system.ActorOf(Props.Create(() => new Releaser(ann))).Ask<ActorIdentity>(new Identify(1), Eventually.WaitTimeout);
         await system.Terminate();
         Assert.Null(await replica.Client.GetEntryAsync(Key));
     }

@@ -34,7 +34,7 @@ public sealed class PrefixUserTests
     {
         await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(protocol), settings: Users);
         await using var client = Connect(replica);
-        using var timeout = new CancellationTokenSource(3 * Eventually.Patience);
+        using var timeout = new CancellationTokenSource(3 * Eventually.WaitTimeout);
         var line = new Line(client);
 
         await UseStoreAsync(line, timeout.Token);
@@ -86,7 +86,7 @@ public sealed class PrefixUserTests
     {
         Replicas = { ["1.1"] = replica.Address },
         Token = "t",
-        Timeout = Eventually.Patience,
+        Timeout = Eventually.WaitTimeout,
     }.Connect();
 
     private static async Task<string> NextKeyAsync(IAsyncEnumerator<WatchBatch> watch)

@@ -28,7 +28,7 @@ public sealed class ShortLivedClientTests
         var lost = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         lease.Lost.Register(lost.SetResult);
         actor.Tell(PoisonPill.Instance, ActorRefs.NoSender);
-        await lost.Task.WaitAsync(Eventually.Patience);
+        await lost.Task.WaitAsync(Eventually.WaitTimeout);
         Assert.Equal(FailureKind.ClientStopped, (await Assert.ThrowsAsync<PaxiFailedException>(
             () => kept.SetAsync("k", "v"))).FailureKind);
     }

@@ -8,7 +8,7 @@ namespace Paxi.Processes.Tests;
 /// <summary>What <c>paxi-bench</c> leaves behind: nothing that runs, and what was measured.</summary>
 public sealed class BenchTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
 
     private readonly string _path = Directory.CreateTempSubdirectory("paxi-bench-tests-").FullName;
 
@@ -34,7 +34,7 @@ public sealed class BenchTests : IDisposable
         await using var bench = StartLocal();
         var replicas = await ReplicasUnderLoadAsync(bench);
         bench.SendInterrupt();
-        Assert.Equal(130, await bench.ExitStatusAsync(Patience));
+        Assert.Equal(130, await bench.ExitStatusAsync(WaitTimeout));
         Assert.Matches("^paxi-bench local: interrupted; the results of the first [0-9.]+ s are in ", bench.Errors[^1]);
         Assert.DoesNotContain(replicas, IsOurs);
         Assert.Empty(Directory.GetFileSystemEntries(Data));
@@ -52,7 +52,7 @@ public sealed class BenchTests : IDisposable
             victim.Kill();
         }
 
-        Assert.Equal(1, await bench.ExitStatusAsync(Patience));
+        Assert.Equal(1, await bench.ExitStatusAsync(WaitTimeout));
         Assert.Contains(bench.Errors, static line => line.Contains("the run is invalid: replica 1.", StringComparison.Ordinal));
         Assert.StartsWith("the run is invalid: replica 1.", File.ReadAllText(Path.Combine(Out, "invalid.txt")), StringComparison.Ordinal);
         Assert.DoesNotContain(replicas, IsOurs);
@@ -87,5 +87,5 @@ public sealed class BenchTests : IDisposable
         }
     }
 
-    private static Task UntilAsync(string what, Func<bool> holds) => new Polling(Patience).UntilAsync(holds, what);
+    private static Task UntilAsync(string what, Func<bool> holds) => new Polling(WaitTimeout).UntilAsync(holds, what);
 }

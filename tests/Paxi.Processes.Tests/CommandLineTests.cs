@@ -8,7 +8,7 @@ namespace Paxi.Processes.Tests;
 /// <summary>The program as a shell sees it: exit status, lines, signals.</summary>
 public sealed class CommandLineTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Theory]
     [InlineData("no such replica in", "server", "--id", "9.9")]
@@ -64,7 +64,7 @@ public sealed class CommandLineTests
         await Task.Delay(TimeSpan.FromSeconds(3));
         interrupted.SendInterrupt();
 
-        Assert.Equal(130, await interrupted.ExitStatusAsync(Patience));
+        Assert.Equal(130, await interrupted.ExitStatusAsync(WaitTimeout));
         Assert.Equal($"paxi {arguments[0]}: interrupted", Assert.Single(interrupted.Errors));
         await AssertRefusedAsync(left, $"{pipe} is not a regular file, and no process writes to it (included at ", cluster);
     }
@@ -89,7 +89,7 @@ public sealed class CommandLineTests
         await cluster.StartAllAsync();
         await using var other = new ProcessCluster(1);
         await using var inUse = PaxiProcess.Start("server", "--id", "1.1", "--config", other.ConfigurationFile, "--data", cluster.Data);
-        Assert.Equal(2, await inUse.ExitStatusAsync(Patience));
+        Assert.Equal(2, await inUse.ExitStatusAsync(WaitTimeout));
         Assert.Contains("is in use by process", Assert.Single(inUse.Errors), StringComparison.Ordinal);
 
         await cluster.KillAsync(0);
@@ -97,7 +97,7 @@ public sealed class CommandLineTests
         Directory.Move(Path.Combine(cluster.Data, "1.1"), Path.Combine(other.Data, "1.2"));
         await using var another = new ProcessCluster(2);
         await using var wrong = PaxiProcess.Start("server", "--id", "1.2", "--config", another.ConfigurationFile, "--data", other.Data);
-        Assert.Equal(2, await wrong.ExitStatusAsync(Patience));
+        Assert.Equal(2, await wrong.ExitStatusAsync(WaitTimeout));
         Assert.Contains("belongs to replica 1.1 (paxos) and cannot be opened as 1.2 (paxos)", Assert.Single(wrong.Errors), StringComparison.Ordinal);
     }
 
@@ -114,7 +114,7 @@ public sealed class CommandLineTests
 
         process.SendInterrupt();
 
-        Assert.Equal(0, await process.ExitStatusAsync(Patience));
+        Assert.Equal(0, await process.ExitStatusAsync(WaitTimeout));
         Assert.Equal("stopped", process.Output[^1]);
         Assert.Empty(process.Errors);
     }
@@ -128,7 +128,7 @@ public sealed class CommandLineTests
 
         process.SendInterrupt();
 
-        Assert.Equal(0, await process.ExitStatusAsync(Patience));
+        Assert.Equal(0, await process.ExitStatusAsync(WaitTimeout));
     }
 
     [Fact]
@@ -140,7 +140,7 @@ public sealed class CommandLineTests
             "server", "--id", "1.3", "--config", cluster.WholeConfigurationFile, "--data", cluster.Data,
             "--join", Address(cluster, "1.2"));
 
-        await third.UntilOutputAsync("1.3 votes", Patience);
+        await third.UntilOutputAsync("1.3 votes", WaitTimeout);
         await ClusterMembershipTests.UntilMembersAsync(cluster, 0, 0, 1, 2);
         await cluster.PutAsync(2, "k", "joined");
         Assert.Equal("joined", await cluster.GetAsync(0, "/k"));
@@ -152,7 +152,7 @@ public sealed class CommandLineTests
 
     private static async Task AssertRefusedAsync(PaxiProcess process, string part, ProcessCluster cluster)
     {
-        Assert.Equal(2, await process.ExitStatusAsync(Patience));
+        Assert.Equal(2, await process.ExitStatusAsync(WaitTimeout));
         Assert.Contains(part, Assert.Single(process.Errors), StringComparison.Ordinal);
         Assert.Empty(process.Output);
         Assert.False(Directory.Exists(cluster.Data));

@@ -99,7 +99,7 @@ public sealed class SmallDiskFactAttribute : FactAttribute
 /// <summary>A file system in memory of a given size.</summary>
 internal sealed class SmallDisk : IDisposable
 {
-    private static readonly TimeSpan MountPatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MountTimeout = TimeSpan.FromSeconds(20);
 
     private readonly string _path;
 
@@ -163,10 +163,10 @@ internal sealed class SmallDisk : IDisposable
     private static bool Run(string program, params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
-        if (!process.WaitForExit(MountPatience))
+        if (!process.WaitForExit(MountTimeout))
         {
             process.Kill();
-            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {MountPatience.TotalSeconds} s");
+            throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {MountTimeout.TotalSeconds} s");
         }
 
         return process.ExitCode == 0;

@@ -7,7 +7,7 @@ namespace Paxi.Processes.Tests;
 /// <summary>Nodes and clients that know one address of a deployment, and no file.</summary>
 public sealed class NoFileTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
     public async Task Two_join_a_founder_and_serve_after_a_power_cut_without_it()
@@ -31,12 +31,12 @@ public sealed class NoFileTests
         await UntilSaidAsync(again, "ready");
         await UntilSaidAsync(otherAgain, "ready");
         await using var get = PaxiProcess.Start("get", "k", "--timeout", "50", "--at", $"{founder.Remote},{places[3]}");
-        Assert.Equal(0, await get.ExitStatusAsync(Patience));
+        Assert.Equal(0, await get.ExitStatusAsync(WaitTimeout));
         Assert.Equal(["kept"], get.Output);
 
         var otherData = Path.Combine(cluster.Directory, "twin");
         await using var twin = PaxiProcess.Start([.. Server("1.2", places[4], places[3])[..^1], otherData]);
-        Assert.Equal(2, await twin.ExitStatusAsync(Patience));
+        Assert.Equal(2, await twin.ExitStatusAsync(WaitTimeout));
         Assert.Contains("--id 1.2 is taken", Assert.Single(twin.Errors), StringComparison.Ordinal);
 
         // The founder's file lists nobody else.

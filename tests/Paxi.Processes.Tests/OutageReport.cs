@@ -22,14 +22,14 @@ internal static class OutageReport
 
         if (Environment.GetEnvironmentVariable("PAXI_CHART") is { } file)
         {
-            Draw(samples.ToLookup(static sample => sample.Series), awayFrom, awayUntil, file);
+            Sample(samples.ToLookup(static sample => sample.Series), awayFrom, awayUntil, file);
         }
     }
 
     private static double Quantile(IEnumerable<OutageSample> samples, double rank) =>
         samples.Select(static sample => sample.Value).Order().ElementAt((int)(rank * (samples.Count() - 1)));
 
-    private static void Draw(ILookup<string, OutageSample> series, double awayFrom, double awayUntil, string file)
+    private static void Sample(ILookup<string, OutageSample> series, double awayFrom, double awayUntil, string file)
     {
         var figure = new Multiplot();
         figure.AddPlots(2);

@@ -14,7 +14,7 @@ namespace Paxi.Processes.Tests;
 internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
 {
     /// <summary>For a single wait.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(150);
 
     private readonly PaxiProcess?[] _replicas;
     private readonly List<string> _past = [];
@@ -121,8 +121,8 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
     public async Task<string> BootstrapAsync()
     {
         await using var paxi = PaxiProcess.Start(
-            "bootstrap", "--config", ConfigurationFile, "--timeout", $"{Patience.TotalSeconds}");
-        if (await paxi.ExitStatusAsync(2 * Patience) != 0)
+            "bootstrap", "--config", ConfigurationFile, "--timeout", $"{WaitTimeout.TotalSeconds}");
+        if (await paxi.ExitStatusAsync(2 * WaitTimeout) != 0)
         {
             Assert.Fail(await ReportAsync(string.Join('\n', paxi.Lines)));
         }
@@ -259,7 +259,7 @@ internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
     }
 
     /// <summary>Polls a condition. A request that fails or times out counts as false.</summary>
-    public Task UntilAsync(string what, Func<Task<bool>> isSo) => new Polling(Patience, IntervalMilliseconds: 100)
+    public Task UntilAsync(string what, Func<Task<bool>> isSo) => new Polling(WaitTimeout, IntervalMilliseconds: 100)
     {
         Ignores = Polling.IsNoAnswer,
         GivesUp = () => _age.Elapsed >= Lifetime,

@@ -28,7 +28,7 @@ internal sealed class RecordedClients : IAsyncDisposable
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>A client that is told to stop ends with the operation that it is at.</summary>
-    private static readonly TimeSpan StopPatience = 4 * Timeout;
+    private static readonly TimeSpan StopTimeout = 4 * Timeout;
 
     private readonly IRestCluster _cluster;
     private readonly HistoryRecorder _recorder = new();
@@ -175,7 +175,7 @@ internal sealed class RecordedClients : IAsyncDisposable
     private async Task StopAsync()
     {
         await _stop.CancelAsync();
-        await Task.WhenAll(_clients).WaitAsync(StopPatience);
+        await Task.WhenAll(_clients).WaitAsync(StopTimeout);
     }
 
     /// <summary>A client that failed itself fails the test at once.</summary>

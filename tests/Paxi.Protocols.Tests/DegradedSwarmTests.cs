@@ -43,8 +43,8 @@ public sealed class DegradedSwarmTests
         for (var seed = 1UL; seed <= 120; seed++)
         {
             var options = new RunOptions { Seed = seed };
-            var with = SimulationRun.DrawPlan(new PaxosProtocol(), options);
-            var without = SimulationRun.DrawPlan(silent, options);
+            var with = SimulationRun.SamplePlan(new PaxosProtocol(), options);
+            var without = SimulationRun.SamplePlan(silent, options);
             Assert.Null(without.Degradation);
             Assert.Equal(without.Events.Select(fault => $"{fault}"), with.Events.Select(fault => $"{fault}"));
             degraded += with.Degradation is null ? 0 : 1;
@@ -60,7 +60,7 @@ public sealed class DegradedSwarmTests
     {
         var plans = Enumerable.Range(1, 120)
             .Select(static seed => new RunOptions { Seed = (ulong)seed })
-            .Select(static options => SimulationRun.DrawPlan(ProtocolList.Find("raft"), options)).ToList();
+            .Select(static options => SimulationRun.SamplePlan(ProtocolList.Find("raft"), options)).ToList();
         Assert.Contains(plans, static plan => plan.Degradation is not null);
         Assert.Contains(plans, static plan => plan.Focus == RunFocus.LargeValues);
     }
@@ -100,7 +100,7 @@ public sealed class DegradedSwarmTests
 
     private static RunReport RunWithOneSlowDisk(IProtocol protocol)
     {
-        var plan = SimulationRun.DrawPlan(protocol, s_degraded) with
+        var plan = SimulationRun.SamplePlan(protocol, s_degraded) with
         {
             Degradation = new Degradation(DegradationKind.SlowDisks, [new(1, 5)]) { Sync = 1 },
         };

@@ -63,8 +63,8 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
 
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var operation = (AdminOperation)request[0];
-            var isLocalOnly = start.Access?.IsLocalOnly(AdminWire.RightsFor(operation) ?? Rights.Replicate) == true;
-            if (isLocalOnly && !OwnMachine.Has(sender, own))
+            var isLocalOnly = start.Access?.IsLocalOnly(AdminWire.PermissionsFor(operation) ?? Permissions.Replicate) == true;
+            if (isLocalOnly && !LocalMachine.Has(sender, own))
             {
                 return AdminWire.Failure(AdminOutcome.Forbidden, OpenAccess.Refusal);
             }

@@ -8,8 +8,8 @@ namespace Paxi.Actors.CustomStateMachines;
 // Nothing is retransmitted, because the next heartbeat repeats everything.
 //
 //   Replica that starts           Voter
-//     | MachineBeat, asks ---------> |     notes the version, compares the hashes with its own of the same points
-//     | <--------------- MachineBeat |
+//     | MachineHeartbeat, asks ---------> |     notes the version, compares the hashes with its own of the same points
+//     | <--------------- MachineHeartbeat |
 //
 // Safety does not depend on these messages. They only tell a gateway when to stamp a command (VersionStamp). How a
 // replica handles a command depends on the stamp, which is in the log.
@@ -50,7 +50,7 @@ internal readonly record struct StateHash(HashPoint Point, ulong Hash);
 /// <param name="InUse">As <see cref="MachineMonitor.InUse"/>.</param>
 /// <param name="Asks">Whether the sender wants an immediate heartbeat in reply.</param>
 /// <param name="Hashes">The sender's latest hashes, oldest first.</param>
-internal sealed record MachineBeat(
+internal sealed record MachineHeartbeat(
     ReplicaId From, ulong Start, int Version, int InUse, bool Asks, IReadOnlyList<StateHash> Hashes)
     : IWireMessage
 {
@@ -65,7 +65,7 @@ internal sealed record MachineBeat(
 
     public static void Register(WireRegistry registry) => registry.Register(Tag, KernelRoles.Machine, Write, Read);
 
-    private static void Write(MachineBeat heartbeat, WireWriter writer)
+    private static void Write(MachineHeartbeat heartbeat, WireWriter writer)
     {
         writer.UInt64(heartbeat.Start);
         writer.VarInt(heartbeat.Version);
@@ -82,7 +82,7 @@ internal sealed record MachineBeat(
         }
     }
 
-    private static MachineBeat Read(ref WireReader reader, ReplicaId from)
+    private static MachineHeartbeat Read(ref WireReader reader, ReplicaId from)
     {
         var (start, version, inUse, asks) = (reader.UInt64(), reader.VarInt(), reader.VarInt(), reader.Bool());
         if (inUse < 1 || inUse > version || version > int.MaxValue)
@@ -99,6 +99,6 @@ internal sealed record MachineBeat(
                     new HashPoint(reader.Bool(), reader.Text(), reader.VarInt(), reader.UInt64()), reader.UInt64());
         }
 
-        return new MachineBeat(from, start, (int)version, (int)inUse, asks, hashes);
+        return new MachineHeartbeat(from, start, (int)version, (int)inUse, asks, hashes);
     }
 }

@@ -40,9 +40,9 @@ internal sealed class MachineMonitor(
     /// </summary>
     public bool ComparesRefusals => !IsVersioned;
 
-    /// <summary>The identifier of this start that is sent in a <see cref="MachineBeat"/>.</summary>
+    /// <summary>The identifier of this start that is sent in a <see cref="MachineHeartbeat"/>.</summary>
     public ulong Start => ComparesRefusals
-        ? ((ulong)MachineBeat.ReportsMark << 32) | unchecked((uint)start + (uint)Volatile.Read(ref _withdrawals))
+        ? ((ulong)MachineHeartbeat.ReportsMark << 32) | unchecked((uint)start + (uint)Volatile.Read(ref _withdrawals))
         : start;
 
     /// <summary>The repair state of each log whose refusals are compared, by name.</summary>
@@ -83,7 +83,7 @@ internal sealed class MachineMonitor(
     /// <summary>The version that the peer last reported; null if it has reported none.</summary>
     public int? VersionOf(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) ? heard.Version : null;
 
-    public void Hear(MachineBeat heartbeat) => _peers[heartbeat.From] = (heartbeat.Version, heartbeat.Reports, Now);
+    public void Hear(MachineHeartbeat heartbeat) => _peers[heartbeat.From] = (heartbeat.Version, heartbeat.Reports, Now);
 
     public bool IsPresent(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) && Now - heard.At <= Silence;
 

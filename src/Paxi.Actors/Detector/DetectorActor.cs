@@ -15,7 +15,7 @@ namespace Paxi.Actors.Detector;
 /// Watching  -> Watching      the leader is silent for an election timeout: a poll begins; a heartbeat ends it
 /// Watching  -> Campaigning   a phase-1 quorum misses the leader too: ElectionDue
 /// any       -> Campaigning   Campaign
-/// any       -> Beating       Beat, with a new ballot
+/// any       -> Leading       StartHeartbeats, with a new ballot
 /// any       -> Watching      StandDown
 /// </code>
 /// </summary>
@@ -102,8 +102,8 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
             case Acknowledge acknowledge:
                 OnAcknowledge(acknowledge);
                 break;
-            case Beat beat:
-                SendHeartbeat(beat.Ballot);
+            case StartHeartbeats heartbeat:
+                SendHeartbeat(heartbeat.Ballot);
                 break;
             case Poll poll:
                 OnPoll(poll);
@@ -138,7 +138,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
                 break;
             case Watch watch:
                 // The members campaign one after another, so the first election normally has one candidate.
-                var turn = _options.Deference + (_options.Place ?? _index) * _options.HeartbeatInterval;
+                var turn = _options.ExtraElectionDelay + (_options.Place ?? _index) * _options.HeartbeatInterval;
                 var timeout = watch.IsNew ? turn + RandomBelow(_options.HeartbeatInterval / 2) : RandomTimeout();
                 Become(new Watching(), timeout);
                 break;
@@ -201,7 +201,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         }
 
         _context.Links.Send(acknowledge.From, new HeartbeatAck(_context.Self, acknowledge.Ballot, acknowledge.Number));
-        if (_state is Beating { } beating && beating.Ballot > acknowledge.Ballot)
+        if (_state is Leading { } beating && beating.Ballot > acknowledge.Ballot)
         {
             return;
         }
@@ -230,7 +230,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         }
 
         var silence = AliveAt is { } heard ? Now - heard : TimeSpan.MaxValue;
-        if (silence < _options.ElectionTimeout + _options.Deference)
+        if (silence < _options.ElectionTimeout + _options.ExtraElectionDelay)
         {
             Timers.StartSingleTimer(Timer, WatchTimeout.Instance, RandomTimeout() - silence);
             return;
@@ -328,15 +328,15 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    // Beating: heartbeats and their acknowledgements.
+    // Leading: heartbeats and their acknowledgements.
 
     private void SendHeartbeat(Ballot ballot)
     {
-        if (_state is not Beating beating || beating.Ballot != ballot)
+        if (_state is not Leading beating || beating.Ballot != ballot)
         {
             _lost = 0;
             _leader = Ballot.Zero;
-            beating = new Beating(ballot, Now, _context.Members.Length);
+            beating = new Leading(ballot, Now, _context.Members.Length);
             Become(beating, null);
         }
 
@@ -363,7 +363,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (_state is not Beating beating || beating.Ballot != ballot || !beating.TryAcknowledge(member, number, Now))
+        if (_state is not Leading beating || beating.Ballot != ballot || !beating.TryAcknowledge(member, number, Now))
         {
             return;
         }
@@ -387,7 +387,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void ReportContact(Beating beating, TimeSpan now)
+    private void ReportContact(Leading beating, TimeSpan now)
     {
         var contact = beating.HeardSince(now - _options.ElectionTimeout - _roundTrip, _context);
         if (contact != beating.Contact || _roundTrip != beating.RoundTrip)
@@ -407,7 +407,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         * _options.HeartbeatInterval;
 
     private TimeSpan RandomTimeout() =>
-        _options.Deference + _options.ElectionTimeout + RandomBelow(_options.ElectionTimeout);
+        _options.ExtraElectionDelay + _options.ElectionTimeout + RandomBelow(_options.ElectionTimeout);
 
     private TimeSpan RandomBelow(TimeSpan below) => TimeSpan.FromTicks(_random.NextInt64(Math.Max(1, below.Ticks)));
 

@@ -59,10 +59,10 @@ internal sealed record Watch(bool IsNew) : INoSerializationVerificationNeeded
 }
 
 /// <summary>Listener → detector: sends a heartbeat. The leader requests one in every heartbeat interval.</summary>
-internal sealed record Beat(Ballot Ballot) : INoSerializationVerificationNeeded;
+internal sealed record StartHeartbeats(Ballot Ballot) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Listener → detector: this replica is a candidate. The detector is idle until <see cref="Beat"/> or
+/// Listener → detector: this replica is a candidate. The detector is idle until <see cref="StartHeartbeats"/> or
 /// <see cref="StandDown"/>.
 /// </summary>
 internal sealed record Campaign : INoSerializationVerificationNeeded

@@ -19,7 +19,7 @@ internal sealed record DetectorOptions
     public int? Place { get; init; }
 
     /// <summary>An extra election delay, for a replica that should lead only if no other does.</summary>
-    public TimeSpan Deference { get; init; }
+    public TimeSpan ExtraElectionDelay { get; init; }
 
     /// <summary>The election timeout. A pre-vote starts after a random silence of one to two times this.</summary>
     public required TimeSpan ElectionTimeout { get; init; }

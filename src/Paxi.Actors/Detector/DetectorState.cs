@@ -58,7 +58,7 @@ internal abstract class DetectorState
     }
 
     /// <summary>The replica leads in this ballot. It sends heartbeats and counts the acknowledgements.</summary>
-    public sealed class Beating(Ballot ballot, TimeSpan since, int members) : DetectorState
+    public sealed class Leading(Ballot ballot, TimeSpan since, int members) : DetectorState
     {
         /// <summary>On a saturated link, an acknowledgement may be hundreds of heartbeats late.</summary>
         private readonly SentTimes _sent = new(remembered: 512);

@@ -31,7 +31,7 @@ internal sealed class EpochLearner(
         {
             LearnAsNew(from, epoch);
         }
-        else if (epoch.Members.Contains(state.Self) && !epoch.Seats(state.Self, journal.Id))
+        else if (epoch.Members.Contains(state.Self) && !epoch.ListsJournal(state.Self, journal.Id))
         {
             state.LoseVote(replacement.IsRequesting);
             conflicts.Reset();
@@ -51,7 +51,7 @@ internal sealed class EpochLearner(
             return;
         }
 
-        if (state.IsNew && !epoch.Seats(state.Self, journal.Id))
+        if (state.IsNew && !epoch.ListsJournal(state.Self, journal.Id))
         {
             // Others chose the first epoch without this replica, so it waits to be admitted like any latecomer.
             host.Send(state.Current.Members, new EpochNotice(state.Self, epoch));
@@ -107,7 +107,7 @@ internal sealed class EpochLearner(
         // because it would otherwise be unavailable until all replicas restart.
         var keepsVote = store.IsVolatile && (epoch.Identity is null || !changesMembers);
         var self = state.Self;
-        if (!epoch.Members.Contains(self) || keepsVote || (epoch.Identity is not null && epoch.Seats(self, journal.Id)))
+        if (!epoch.Members.Contains(self) || keepsVote || (epoch.Identity is not null && epoch.ListsJournal(self, journal.Id)))
         {
             AdoptOrFetch(from, epoch);
         }

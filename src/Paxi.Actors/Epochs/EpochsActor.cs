@@ -147,13 +147,13 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case EpochBeat heartbeat:
+            case EpochHeartbeat heartbeat:
                 OnHeartbeat(heartbeat);
                 break;
             case EpochRepairing repairing:
                 _parts.Peers.NoteRepairing(repairing.From);
                 break;
-            case EpochPulse echo:
+            case HeartbeatEcho echo:
                 _parts.Echoes.OnEcho(echo);
                 break;
             case EpochNotice notice:
@@ -186,10 +186,10 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
             case LeaseGrant grant:
                 _parts.Leases.OnGrant(grant);
                 break;
-            case SeatRequest request:
+            case AdmitJournal request:
                 AdvanceIf(_parts.Replacement.OnRequest(request));
                 break;
-            case SeatRefusal refusal:
+            case AdmissionRefusal refusal:
                 _parts.Replacement.OnRefusal(refusal);
                 break;
             case EpochPrepare prepare:
@@ -239,7 +239,7 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
         _parts.Planner.Advance();
     }
 
-    private void OnHeartbeat(EpochBeat heartbeat)
+    private void OnHeartbeat(EpochHeartbeat heartbeat)
     {
         if (heartbeat.From == _context.Self)
         {

@@ -27,7 +27,7 @@ internal sealed class CommandAdmission(
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
 
     /// <summary>Answers other gateways that this replica has no key-value store.</summary>
-    private readonly FeatureNegotiation _consent = new(context, actor.Self, agrees: false, actor.System.Clock());
+    private readonly FeatureNegotiation _agreement = new(context, actor.Self, agrees: false, actor.System.Clock());
 
     public override void Take(IncomingBatch batch)
     {
@@ -47,9 +47,9 @@ internal sealed class CommandAdmission(
 
     public override void Take(IAdmissionMessage message)
     {
-        if (message is ConsentNote note)
+        if (message is LevelAgreementNote note)
         {
-            _consent.Take(note);
+            _agreement.Take(note);
         }
         else if (message is Waited && TakeWaiting(TimeSpan.MaxValue) is { } batch)
         {

@@ -11,24 +11,24 @@ namespace Paxi.Actors.Gateway;
 // needed, and never for a level that the cluster was bootstrapped with (BootstrapFeatures.cs).
 //
 //   Gateway that is asked          Voter
-//     | ConsentNote, asks -------> |
-//     | <------------- ConsentNote |
-//     | all agree: ConsentNote --> |
+//     | LevelAgreementNote, asks -------> |
+//     | <------------- LevelAgreementNote |
+//     | all agree: LevelAgreementNote --> |
 //
 // An agreement of all voters is permanent. So a replica that learns of it writes it to its journal and reports it on
 // request, and no voter is needed for it after that. It counts only in an epoch with a cluster ID, because
 // nothing else shows that a note comes from this cluster.
 //
 // In a cluster that has had its ID since epoch 1, every replica that has ever taken part can execute revisions, so a
-// silent voter will execute these commands like any other. There, asking only lets a voter object: the consent counts
+// silent voter will execute these commands like any other. There, asking only lets a voter object: the agreement counts
 // as given by all when a majority agrees and no other voter objects in time.
 //
 // The levels above revisions need every voter. A replica of a lower level that joins or returns afterwards
 // takes no part, because the links add the agreed level to the fingerprint of their envelopes. Until all have agreed,
-// a voter may be rolled back, so its consent to such a level counts only briefly, and only while the gateway asks.
+// a voter may be rolled back, so its agreement to such a level counts only briefly, and only while the gateway asks.
 
 /// <summary>Whether a replica agrees to the commands of a <see cref="FeatureLevel"/>.</summary>
-internal enum Consent : byte
+internal enum LevelAgreement : byte
 {
     /// <summary>The replica objects, for example because it has <c>store.revisions = off</c>.</summary>
     Withheld,
@@ -41,32 +41,32 @@ internal enum Consent : byte
 }
 
 /// <param name="Asks">Whether the sender wants a note in reply.</param>
-internal record ConsentNote(ReplicaId From, Consent Consent, bool Asks) : IWireMessage, IAdmissionMessage
+internal record LevelAgreementNote(ReplicaId From, LevelAgreement LevelAgreement, bool Asks) : IWireMessage, IAdmissionMessage
 {
     private const byte Tag = 7;
     private const byte LevelTag = 31;
 
     public FeatureLevel Level => this is LevelNote note ? note.Higher : FeatureLevel.Revisions;
 
-    public static ConsentNote Of(FeatureLevel level, ReplicaId from, Consent consent, bool asks) =>
+    public static LevelAgreementNote Of(FeatureLevel level, ReplicaId from, LevelAgreement agreement, bool asks) =>
         level == FeatureLevel.Revisions
-            ? new ConsentNote(from, consent, asks) : new LevelNote(from, consent, asks, level);
+            ? new LevelAgreementNote(from, agreement, asks) : new LevelNote(from, agreement, asks, level);
 
     public static void Register(WireRegistry registry)
     {
-        registry.Register<ConsentNote>(
+        registry.Register<LevelAgreementNote>(
             Tag, KernelRoles.Gateway, Write, static (ref WireReader reader, ReplicaId from) =>
-            new ConsentNote(from, ReadConsent(ref reader), reader.Bool()));
+            new LevelAgreementNote(from, ReadAgreement(ref reader), reader.Bool()));
         registry.Register<LevelNote>(
             LevelTag, KernelRoles.Gateway, Write, static (ref WireReader reader, ReplicaId from) =>
-            new LevelNote(from, ReadConsent(ref reader), reader.Bool(), (FeatureLevel)reader.Byte()));
+            new LevelNote(from, ReadAgreement(ref reader), reader.Bool(), (FeatureLevel)reader.Byte()));
     }
 
-    private static Consent ReadConsent(ref WireReader reader) => (Consent)reader.Byte((byte)Consent.GivenByAll);
+    private static LevelAgreement ReadAgreement(ref WireReader reader) => (LevelAgreement)reader.Byte((byte)LevelAgreement.GivenByAll);
 
-    private static void Write(ConsentNote note, WireWriter writer)
+    private static void Write(LevelAgreementNote note, WireWriter writer)
     {
-        writer.Byte((byte)note.Consent);
+        writer.Byte((byte)note.LevelAgreement);
         writer.Bool(note.Asks);
         if (note is LevelNote)
         {
@@ -76,8 +76,8 @@ internal record ConsentNote(ReplicaId From, Consent Consent, bool Asks) : IWireM
 }
 
 /// <summary>The note for a level above revisions. It has its own tag.</summary>
-internal sealed record LevelNote(ReplicaId From, Consent Consent, bool Asks, FeatureLevel Higher)
-    : ConsentNote(From, Consent, Asks);
+internal sealed record LevelNote(ReplicaId From, LevelAgreement LevelAgreement, bool Asks, FeatureLevel Higher)
+    : LevelAgreementNote(From, LevelAgreement, Asks);
 
 /// <summary>One gateway's part in the negotiation of feature levels among the voters.</summary>
 /// <param name="gateway">Gets <see cref="Persisted"/>.</param>
@@ -92,13 +92,13 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     /// </summary>
     private const int RoundsToObject = 2;
 
-    private static readonly TimeSpan ConsentLifetime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AgreementLifetime = TimeSpan.FromSeconds(2);
     private static readonly byte[] Key = "store-consent"u8.ToArray();
 
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
 
     /// <summary>The last note of each peer. The entry of this replica records when it last asked.</summary>
-    private readonly Dictionary<(FeatureLevel, ReplicaId), (Consent Consent, TimeSpan At)> _heard = [];
+    private readonly Dictionary<(FeatureLevel, ReplicaId), (LevelAgreement LevelAgreement, TimeSpan At)> _heard = [];
 
     /// <summary>The agreed level that is stored in the journal; null until it has been read.</summary>
     private FeatureLevel? _storedLevel;
@@ -112,8 +112,8 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         get
         {
             var (members, level) = (context.Epoch.Members, FeatureLevel.Revisions);
-            var agreeing = members.Count(id => id == context.Self || Heard(level, id) == Consent.Given);
-            return agrees && _peers.All(peer => Heard(level, peer) != Consent.Withheld)
+            var agreeing = members.Count(id => id == context.Self || Heard(level, id) == LevelAgreement.Given);
+            return agrees && _peers.All(peer => Heard(level, peer) != LevelAgreement.Withheld)
                 && 2 * agreeing > members.Length;
         }
     }
@@ -132,7 +132,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     /// <summary>One line that explains why the level is not agreed yet.</summary>
     public string Obstacle(FeatureLevel level)
     {
-        var against = agrees ? _peers.Where(peer => Heard(level, peer) == Consent.Withheld).ToArray() : [context.Self];
+        var against = agrees ? _peers.Where(peer => Heard(level, peer) == LevelAgreement.Withheld).ToArray() : [context.Self];
         var silent = _peers.Where(peer => Heard(level, peer) is null).Take(3).ToArray();
         var silence = silent.Length > 1
             ? $"replicas {string.Join(", ", silent[..^1])} and {silent[^1]} have not answered"
@@ -155,7 +155,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
             : $"{NeedsAll}, and they have not yet agreed on a cluster ID, which follows their upgrade; retry";
     }
 
-    /// <summary>Asks the voters whose consent is missing or can expire.</summary>
+    /// <summary>Asks the voters whose agreement is missing or can expire.</summary>
     public void Ask(FeatureLevel level)
     {
         if (level == FeatureLevel.Revisions)
@@ -163,11 +163,11 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
             _roundsWithMajority = IsMajorityEnough(level) && HasMajority ? _roundsWithMajority + 1 : 0;
         }
 
-        _heard[(level, context.Self)] = (Consent.Given, time.MonotonicClock);
+        _heard[(level, context.Self)] = (LevelAgreement.Given, time.MonotonicClock);
         Count(level);
         foreach (var peer in IsGiven(level) ? [] : _peers)
         {
-            if (Expires(level) || Heard(level, peer) != Consent.Given)
+            if (Expires(level) || Heard(level, peer) != LevelAgreement.Given)
             {
                 context.Links.Send(peer, Note(level, asks: true));
             }
@@ -177,23 +177,23 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     /// <summary>Keeps late answers from enabling a level above revisions.</summary>
     public void StopAsking(FeatureLevel level) => _heard.Remove((level, context.Self));
 
-    public void Take(ConsentNote note)
+    public void Take(LevelAgreementNote note)
     {
         if (note.Level > FeatureLevel.Supported)
         {
-            // Silence withholds the consent.
+            // Silence withholds the agreement.
             return;
         }
 
         // Between epochs of different numbers, nothing else distinguishes a gateway of another cluster from one of this
         // cluster.
-        if (note.Consent == Consent.GivenByAll && context.Epoch.Identity is not null)
+        if (note.LevelAgreement == LevelAgreement.GivenByAll && context.Epoch.Identity is not null)
         {
             Keep(note.Level);
         }
         else if (_peers.Contains(note.From))
         {
-            _heard[(note.Level, note.From)] = (note.Consent, time.MonotonicClock);
+            _heard[(note.Level, note.From)] = (note.LevelAgreement, time.MonotonicClock);
             Count(note.Level);
         }
 
@@ -208,16 +208,16 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     private bool IsMajorityEnough(FeatureLevel level) =>
         level == FeatureLevel.Revisions && context.Epoch.Identity is { Since: 1 };
 
-    private Consent? Heard(FeatureLevel level, ReplicaId peer) =>
+    private LevelAgreement? Heard(FeatureLevel level, ReplicaId peer) =>
         _heard.TryGetValue((level, peer), out var note)
-        && (!Expires(level) || time.MonotonicClock < note.At + ConsentLifetime)
-            ? note.Consent
+        && (!Expires(level) || time.MonotonicClock < note.At + AgreementLifetime)
+            ? note.LevelAgreement
             : null;
 
-    private ConsentNote Note(FeatureLevel level, bool asks)
+    private LevelAgreementNote Note(FeatureLevel level, bool asks)
     {
-        var own = agrees ? Consent.Given : Consent.Withheld;
-        return ConsentNote.Of(level, context.Self, IsGiven(level) ? Consent.GivenByAll : own, asks);
+        var own = agrees ? LevelAgreement.Given : LevelAgreement.Withheld;
+        return LevelAgreementNote.Of(level, context.Self, IsGiven(level) ? LevelAgreement.GivenByAll : own, asks);
     }
 
     private void Count(FeatureLevel level)
@@ -227,7 +227,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
             return;
         }
 
-        var isEnough = _peers.All(peer => Heard(level, peer) == Consent.Given)
+        var isEnough = _peers.All(peer => Heard(level, peer) == LevelAgreement.Given)
             || (IsMajorityEnough(level) && _roundsWithMajority >= RoundsToObject);
         if (!IsGiven(level) && agrees && context.Epoch.Identity is not null && isEnough)
         {

@@ -50,7 +50,7 @@ internal sealed class StoreAdmission(
         }
     }
 
-    private FeatureNegotiation Consent => _features.Consent;
+    private FeatureNegotiation LevelAgreement => _features.LevelAgreement;
 
     private StoreMaintenance Maintenance =>
         field ??= new(context, protocol, _features, gateway, actor.Self, Time, actor.GetLogger(), Pass);
@@ -92,10 +92,10 @@ internal sealed class StoreAdmission(
 
     public override void Take(IAdmissionMessage message)
     {
-        if (message is ConsentNote note)
+        if (message is LevelAgreementNote note)
         {
-            Consent.Take(note);
-            if (note.Level <= FeatureLevel.Supported && Consent.IsGiven(note.Level))
+            LevelAgreement.Take(note);
+            if (note.Level <= FeatureLevel.Supported && LevelAgreement.IsGiven(note.Level))
             {
                 Release(TimeSpan.MaxValue);
                 Maintenance.ResumeTrimming();
@@ -152,10 +152,10 @@ internal sealed class StoreAdmission(
 
         foreach (var level in _awaited)
         {
-            Consent.Ask(level);
+            LevelAgreement.Ask(level);
         }
 
-        if (_awaited.All(Consent.IsGiven))
+        if (_awaited.All(LevelAgreement.IsGiven))
         {
             Release(TimeSpan.MaxValue);
         }
@@ -219,7 +219,7 @@ internal sealed class StoreAdmission(
         }
 
         var level = LevelNeededBy(code, command);
-        if (Consent.IsGiven(level))
+        if (LevelAgreement.IsGiven(level))
         {
             return new(Route.Pass, Admitted(body));
         }
@@ -255,7 +255,7 @@ internal sealed class StoreAdmission(
         // replica's state may be stale, which only this read mode allows.
         return batch.Mode == ReadMode.Any && code == StoreCode.Status
             ? new(Route.ReadHere, Admitted(body))
-            : new(Route.Refuse, StoreRefusals.Body(StoreFault.NotBegun, Consent.Obstacle(level)));
+            : new(Route.Refuse, StoreRefusals.Body(StoreFault.NotBegun, LevelAgreement.Obstacle(level)));
     }
 
     private FeatureLevel LevelNeededBy(StoreCode code, ReadOnlySpan<byte> command)

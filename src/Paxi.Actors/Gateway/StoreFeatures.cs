@@ -22,7 +22,7 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
 
     public bool Agrees => !AreOff && IsStore;
 
-    public FeatureNegotiation Consent => field ??= new FeatureNegotiation(context, gateway, Agrees, time);
+    public FeatureNegotiation LevelAgreement => field ??= new FeatureNegotiation(context, gateway, Agrees, time);
 
     /// <summary>Whether this replica uses <see cref="FeatureLevel.WriteLimits"/> once the voters agree.</summary>
     public bool SupportsWriteLimits => protocol.Promises.LimitsVersions && Agrees;

@@ -38,7 +38,7 @@ internal sealed class StoreMaintenance(
     private bool NeedsKeyRevisions => context.Epoch is { HasPlacement: true, IsJoint: false, Number: > 1 }
         && context.StoreMonitor?.Level < FeatureLevel.PerKey && !features.AreOff;
 
-    private FeatureNegotiation Consent => features.Consent;
+    private FeatureNegotiation LevelAgreement => features.LevelAgreement;
 
     private GatewaySession Session =>
         field ??= new GatewaySession(self, time, context.Random("gateway session"), pass);
@@ -50,7 +50,7 @@ internal sealed class StoreMaintenance(
     private VersionTrimmer? Trimmer =>
         field ??= _hasTotalOrder && context.StoreMonitor is { } monitor && HasClusterId
         ? new VersionTrimmer(
-            monitor, Consent, gateway.Timers,
+            monitor, LevelAgreement, gateway.Timers,
             () => new GatewaySession(self, time, context.Random("trim session"), pass))
         : null;
 
@@ -104,7 +104,7 @@ internal sealed class StoreMaintenance(
         }
         else if (signal == StoreSignal.PeerHasWriteLimits)
         {
-            Consent.Keep(FeatureLevel.WriteLimits);
+            LevelAgreement.Keep(FeatureLevel.WriteLimits);
         }
     }
 
@@ -117,14 +117,14 @@ internal sealed class StoreMaintenance(
 
     public void Take(EnableWriteLimits request, IActorRef sender)
     {
-        if (!features.SupportsWriteLimits || Consent.IsGiven(FeatureLevel.WriteLimits))
+        if (!features.SupportsWriteLimits || LevelAgreement.IsGiven(FeatureLevel.WriteLimits))
         {
             sender.Tell(new WriteLimitsDecided(null), self);
         }
         else if (request.GivesUp)
         {
-            Consent.StopAsking(FeatureLevel.WriteLimits);
-            sender.Tell(new WriteLimitsDecided(Consent.Obstacle(FeatureLevel.WriteLimits)), self);
+            LevelAgreement.StopAsking(FeatureLevel.WriteLimits);
+            sender.Tell(new WriteLimitsDecided(LevelAgreement.Obstacle(FeatureLevel.WriteLimits)), self);
         }
         else
         {
@@ -188,7 +188,7 @@ internal sealed class StoreMaintenance(
         if (time.MonotonicClock >= _nextAsk && features.Agrees && HasClusterId)
         {
             _nextAsk = time.MonotonicClock + BeginInterval;
-            Consent.Ask(FeatureLevel.WriteLimits);
+            LevelAgreement.Ask(FeatureLevel.WriteLimits);
         }
     }
 
@@ -205,12 +205,12 @@ internal sealed class StoreMaintenance(
     private void ExpireKeys()
     {
         var deadlines = context.StoreMonitor!.DeadlinesOf(context);
-        if (!Consent.IsGiven(FeatureLevel.Revisions))
+        if (!LevelAgreement.IsGiven(FeatureLevel.Revisions))
         {
             // This replica has missed the agreement, or a restore has written a held lock with a plain command.
             if (features.Agrees && context.Epoch.Identity is not null)
             {
-                Consent.Ask(FeatureLevel.Revisions);
+                LevelAgreement.Ask(FeatureLevel.Revisions);
             }
 
             gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, BeginInterval);
@@ -257,21 +257,21 @@ internal sealed class StoreMaintenance(
     {
         if (NeedsKeyRevisions && features.IsStore)
         {
-            Consent.Ask(FeatureLevel.PerKey);
+            LevelAgreement.Ask(FeatureLevel.PerKey);
             return;
         }
 
         if (features.IsStore && HasClusterId)
         {
-            Consent.Ask(FeatureLevel.Revisions);
+            LevelAgreement.Ask(FeatureLevel.Revisions);
         }
 
         if (!features.IsStore
-            || (_hasTotalOrder ? context.StoreMonitor!.HasRevisions : Consent.IsGiven(FeatureLevel.Revisions)))
+            || (_hasTotalOrder ? context.StoreMonitor!.HasRevisions : LevelAgreement.IsGiven(FeatureLevel.Revisions)))
         {
             gateway.Timers.Cancel(StoreSignal.BeginDue);
         }
-        else if (Consent.IsGiven(FeatureLevel.Revisions))
+        else if (LevelAgreement.IsGiven(FeatureLevel.Revisions))
         {
             Session.Propose(features.MarkedBegin());
         }

@@ -13,7 +13,7 @@ namespace Paxi.Actors.Gateway;
 /// </summary>
 /// <param name="open">Creates a dedicated session for the trim commands.</param>
 internal sealed class VersionTrimmer(
-    StoreMonitor monitor, FeatureNegotiation consent, ITimerScheduler timers, Func<GatewaySession> open)
+    StoreMonitor monitor, FeatureNegotiation agreement, ITimerScheduler timers, Func<GatewaySession> open)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
@@ -34,8 +34,8 @@ internal sealed class VersionTrimmer(
             return;
         }
 
-        consent.Ask(FeatureLevel.Retention);
-        if (consent.IsGiven(FeatureLevel.Retention))
+        agreement.Ask(FeatureLevel.Retention);
+        if (agreement.IsGiven(FeatureLevel.Retention))
         {
             var command = new WireWriter(24);
             StoreCommandWriter.Write(new TrimVersions(isOver ? budget : StoreLimits.MaxOldVersionBytes), command);

@@ -59,7 +59,7 @@ public sealed partial class PaxiExtension : IExtension
         {
             // Akka created its serializers before Paxi's reference configuration was added.
             Bind(system, "paxi", new PaxiSerializer(system), typeof(IWireMessage));
-            Bind(system, "paxi-hyperion", new HyperionSerializer(system), typeof(IColdMessage));
+            Bind(system, "paxi-hyperion", new HyperionSerializer(system), typeof(IControlMessage));
         }
     }
 
@@ -292,7 +292,7 @@ public sealed partial class PaxiExtension : IExtension
 
         var start = host.Describe(quorums, _transport.Value, machine) with
         {
-            OwnMachine = options.StateMachine?.Invoke() is { } own and not KeyValueStore ? own : null,
+            CustomStateMachine = options.StateMachine?.Invoke() is { } own and not KeyValueStore ? own : null,
         };
         _host = host;
         return host.Start(

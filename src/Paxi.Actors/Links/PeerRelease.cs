@@ -16,7 +16,7 @@ namespace Paxi.Actors.Links;
 //
 // The messages of an older peer can pass until its answer arrives, and that is safe. Every release that names the
 // sender of a stamp also keeps to epochs, cluster IDs and the checks of stamps, and has the same rules for voting. It
-// may only ignore a request, which looks like a lost message. A feature level needs the consent of the voters, which
+// may only ignore a request, which looks like a lost message. A feature level needs the agreement of the voters, which
 // such a peer gives only if it has that level.
 
 /// <summary>What a replica knows about the release of one peer. Only the links call it.</summary>

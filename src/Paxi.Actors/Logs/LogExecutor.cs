@@ -128,7 +128,7 @@ internal sealed class LogExecutor
 
         if (!_host.IsTimerActive(typeof(LearnerLate)))
         {
-            _host.StartTimer(new LearnerLate(learn.Ballot), _options.LearnerPatience);
+            _host.StartTimer(new LearnerLate(learn.Ballot), _options.LearnerTimeout);
         }
     }
 

@@ -17,7 +17,7 @@ public sealed record LogOptions
         ChunkBytes = (int)Size(paxi, "snapshot.chunk-bytes", 64, 1 << 20);
         VerifyInterval = Span(paxi, "snapshot.verify-interval", 0, 3_600_000);
         RetransmitInterval = Span(paxi, "retransmit-interval", 1, 600_000);
-        LearnerPatience = 2 * Span(paxi, "election-timeout", 2, 600_000);
+        LearnerTimeout = 2 * Span(paxi, "election-timeout", 2, 600_000);
         Sessions = new SessionLimits(
             Whole(paxi, "sessions.max", 1, 1 << 24), Whole(paxi, "sessions.max-outstanding", 1, 1 << 24));
     }
@@ -47,7 +47,7 @@ public sealed record LogOptions
     public TimeSpan RetransmitInterval { get; init; }
 
     /// <summary>The execution timeout. A leader steps down if its decisions are not executed in this time.</summary>
-    public TimeSpan LearnerPatience { get; init; }
+    public TimeSpan LearnerTimeout { get; init; }
 
     /// <summary>
     /// Whether the protocol lets replicas execute different entries in the same slot. Their logs are then not compared,

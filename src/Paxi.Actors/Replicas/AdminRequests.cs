@@ -169,7 +169,7 @@ internal sealed class AdminRequests(
 
     private void OnChangeRequest(object change, ReplicaPhase phase, Epoch epoch)
     {
-        var isLocalOnly = change is not LossQuery && start.Access?.IsLocalOnly(Rights.Members) == true;
+        var isLocalOnly = change is not LossQuery && start.Access?.IsLocalOnly(Permissions.Members) == true;
         if (isLocalOnly && !MemberChangeAccess.Local.Permits(change, actor.Sender, OwnAddress))
         {
             Refuse(OpenAccess.Refusal);

@@ -61,7 +61,7 @@ internal sealed class ContextFactory(
         };
         context = epoch.Lineup is null ? context with { KeyQuorums = epoch.KeyQuorums(start.Rules) } : context;
         start.Contact.OnEpoch(context.KeyQuorums);
-        context = start.OwnMachine is { } machine
+        context = start.CustomStateMachine is { } machine
             ? context.WatchedBy(previous?.MachineMonitor ?? CreateMonitor(machine))
             : context.WatchedBy(previous?.StoreMonitor ?? new StoreMonitor());
         context = start.Protocol.Promises is { HasKeyLocks: true, HasKeyLogs: false }
@@ -80,7 +80,7 @@ internal sealed class ContextFactory(
         {
             StateMachine = start.StateMachine,
         };
-        return start.OwnMachine is { } machine ? context.WatchedBy(CreateMonitor(machine)) : context;
+        return start.CustomStateMachine is { } machine ? context.WatchedBy(CreateMonitor(machine)) : context;
     }
 
     private MachineMonitor CreateMonitor(IStateMachine machine) => new(
@@ -112,7 +112,7 @@ internal sealed class ContextFactory(
             Contact = start.Contact,
             Supported = start.Supported,
             Position = start.Position,
-            DefaultQuota = start.OwnMachine is null ? StoreQuota.DefaultOf(start.Settings, start.MemoryBytes) : null,
+            DefaultQuota = start.CustomStateMachine is null ? StoreQuota.DefaultOf(start.Settings, start.MemoryBytes) : null,
             HeapBytes = start.MemoryBytes,
             ReplicatedState = (machine, limits) => new(machine, limits.Within(start.MemoryBytes)),
             Random = random.Fork,

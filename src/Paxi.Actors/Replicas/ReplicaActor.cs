@@ -132,7 +132,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
 
     /// <summary>An application injects a fault into its own replica without a sender.</summary>
     private bool IsFromOtherMachine() => Sender.Path.Address.Host is { } host
-        && !OwnMachine.Has(host, ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.Host);
+        && !LocalMachine.Has(host, ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.Host);
 
     /// <summary>Handles the messages that can change the phase.</summary>
     private bool TryHandleEvent(object message)
@@ -188,7 +188,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
             case JournalFull:
             case RestartDue when _phase is DiskFull && _tracked.Space is { RoomForSnapshots: < 0 }:
                 break;
-            case InjectFault when _start.Access?.IsLocalOnly(Rights.Faults) == true && IsFromOtherMachine():
+            case InjectFault when _start.Access?.IsLocalOnly(Permissions.Faults) == true && IsFromOtherMachine():
                 _log.Warning("Replica {0} refuses a fault from {1}: {2}", _start.Self, Sender, OpenAccess.Refusal);
                 break;
             case InjectFault { Fault: CrashFault crash }:

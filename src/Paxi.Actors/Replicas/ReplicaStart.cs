@@ -114,7 +114,7 @@ internal sealed record ReplicaStart
     /// answers questions about commands. With it, the replica enforces the state machine's version and compares its
     /// state with that of the other replicas.
     /// </summary>
-    public IStateMachine? OwnMachine { get; init; }
+    public IStateMachine? CustomStateMachine { get; init; }
 
     /// <summary>
     /// The bytes of heap that this replica may use, from which the default quota of its store follows. With null it has
@@ -123,7 +123,7 @@ internal sealed record ReplicaStart
     public long? MemoryBytes { get; init; }
 
     /// <inheritdoc cref="ReplicaContext.Supported"/>
-    internal BootstrapFeatures Supported => OwnMachine switch
+    internal BootstrapFeatures Supported => CustomStateMachine switch
     {
         // The other protocols have no use for the highest level.
         null when Settings.GetString("store.revisions") != "off" =>

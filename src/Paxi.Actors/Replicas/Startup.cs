@@ -64,7 +64,7 @@ internal sealed record Startup(Epoch Epoch, StartupWait Wait, FirstStart? FirstS
         var (self, epoch) = (inputs.Self, inputs.Stored ?? inputs.FirstEpoch);
         var isConfiguredVoter = inputs.FirstEpoch.Voters.Contains(self);
         var isMember = epoch.Members.Contains(self);
-        if (inputs.Stored is null || (isMember && !epoch.Seats(self, inputs.JournalId)))
+        if (inputs.Stored is null || (isMember && !epoch.ListsJournal(self, inputs.JournalId)))
         {
             var first = new FirstStart(
                 Founds: inputs.Stored is null && !inputs.Joins && isConfiguredVoter,

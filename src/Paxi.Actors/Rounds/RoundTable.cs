@@ -15,17 +15,17 @@ namespace Paxi.Actors.Rounds;
 /// <param name="interval">
 /// The retransmit interval. A request is repeated after half to all of it, or later if responses are slow.
 /// </param>
-/// <param name="patience">
+/// <param name="timeout">
 /// The timeout of a round, at least one interval. It applies only after all members were asked.
 /// </param>
 public sealed class RoundTable(
-    ReplicaContext context, IWithTimers role, string name, TimeSpan interval, TimeSpan patience)
+    ReplicaContext context, IWithTimers role, string name, TimeSpan interval, TimeSpan timeout)
 {
     /// <summary>Limits the back-off, so that a lost message is repeated within two intervals.</summary>
     private const int MaxBackOffTicks = 2;
 
     private readonly OpenRounds<Round> _open = new(context);
-    private readonly int _timeoutTicks = (int)Math.Max(2, 2 * patience.Ticks / interval.Ticks);
+    private readonly int _timeoutTicks = (int)Math.Max(2, 2 * timeout.Ticks / interval.Ticks);
 
     /// <summary>
     /// The last round number. A response from before a restart must not count for a new round. The numbers are not

@@ -10,7 +10,7 @@ namespace Paxi.Actors.Wire;
 /// </summary>
 internal static class EnvelopeCodec
 {
-    private const byte ColdTag = 0;
+    private const byte ControlTag = 0;
 
     public static void Write(Envelope envelope, WireRegistry registry, WireWriter writer)
     {
@@ -30,13 +30,13 @@ internal static class EnvelopeCodec
             }
             else
             {
-                writer.Raw(registry.Cold.Write(message));
+                writer.Raw(registry.Control.Write(message));
             }
 
             writer.EndLength(begin);
         }
 
-        if (!envelope.Stamp.IsEmpty && registry.StampTag is var tag and not ColdTag)
+        if (!envelope.Stamp.IsEmpty && registry.StampTag is var tag and not ControlTag)
         {
             writer.Byte(tag);
             var begin = writer.BeginLength();
@@ -57,9 +57,9 @@ internal static class EnvelopeCodec
         {
             var tag = reader.Byte();
             var body = reader.Raw((int)reader.UInt32());
-            if (tag == ColdTag)
+            if (tag == ControlTag)
             {
-                messages[taken++] = ReadCold(body, registry);
+                messages[taken++] = ReadControl(body, registry);
             }
             else if (registry.Find(tag) is { } entry)
             {
@@ -89,12 +89,12 @@ internal static class EnvelopeCodec
         return body.End ? message : throw new WireFormatException($"{body.Remaining} bytes too many in a {entry.Type.Name}");
     }
 
-    private static IWireMessage ReadCold(ReadOnlyMemory<byte> bytes, WireRegistry registry)
+    private static IWireMessage ReadControl(ReadOnlyMemory<byte> bytes, WireRegistry registry)
     {
-        var message = registry.Cold.Read(bytes);
+        var message = registry.Control.Read(bytes);
         return message is IWireMessage wire && registry.Find(message.GetType()) is { Encode: null }
             ? wire
-            : throw new WireFormatException($"{message.GetType().Name} is not registered as a cold message");
+            : throw new WireFormatException($"{message.GetType().Name} is not registered as a control message");
     }
 
     /// <summary>Counts the messages by their lengths, so that no forged count can cause a large allocation.</summary>

@@ -11,7 +11,7 @@ internal sealed class WireExtension : IExtension
 
     /// <summary>
     /// The message types that this system accepts. Before <see cref="Attach"/>, it is null, and only client messages
-    /// and <see cref="IColdMessage"/>s are accepted.
+    /// and <see cref="IControlMessage"/>s are accepted.
     /// </summary>
     public WireRegistry? Registry => (WireRegistry?)_state.Envelopes;
 

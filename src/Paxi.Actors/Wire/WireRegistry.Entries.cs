@@ -7,7 +7,7 @@ public sealed partial class WireRegistry : IEnvelopeCodec
 {
     private readonly Dictionary<Type, Entry> _byType = [];
     private readonly Entry?[] _byTag = new Entry?[256];
-    private readonly List<Type> _cold = [];
+    private readonly List<Type> _control = [];
     private readonly ControlMessageTypes _coldTypes = new();
     private readonly Lazy<HyperionCodec> _codec;
 
@@ -18,13 +18,13 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     internal sealed record Entry(Type Type, byte Tag, string Role, Action<IWireMessage, WireWriter>? Encode, Decode? Decode);
 
     /// <summary>The control ("cold") message types, which Hyperion serializes, in order of registration.</summary>
-    public IReadOnlyList<Type> ColdTypes => _cold;
+    public IReadOnlyList<Type> ControlTypes => _control;
 
     /// <summary>Every registered type, with its tag; 0 for a cold one.</summary>
     public IEnumerable<(Type Type, byte Tag)> Types => _byType.Values.Select(entry => (entry.Type, entry.Tag));
 
-    /// <summary>The codec of the cold types. It is created on first use, after which no type can be added.</summary>
-    internal HyperionCodec Cold => _codec.Value;
+    /// <summary>The codec of the control types. It is created on first use, after which no type can be added.</summary>
+    internal HyperionCodec Control => _codec.Value;
 
     /// <summary>
     /// The tag of an envelope's stamp (see DivergenceGuard.cs). All tags that are reserved for the shared roles are
@@ -42,7 +42,7 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     public string? RoleOf(Type type) => _byType.TryGetValue(type, out var entry) ? entry.Role : null;
 
     /// <summary>Writes a nested message as <c>tag u8, body</c>. It has no length, so nothing may follow it.</summary>
-    /// <exception cref="WireFormatException">The type is not registered, or is a cold type.</exception>
+    /// <exception cref="WireFormatException">The type is not registered, or is a control type.</exception>
     public void WriteCarried(IWireMessage message, WireWriter writer)
     {
         ArgumentNullException.ThrowIfNull(message);
@@ -98,7 +98,7 @@ public sealed partial class WireRegistry : IEnvelopeCodec
 
         if (entry.Encode is null)
         {
-            _cold.Add(entry.Type);
+            _control.Add(entry.Type);
             return;
         }
 

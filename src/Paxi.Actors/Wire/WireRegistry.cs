@@ -53,7 +53,7 @@ public sealed partial class WireRegistry
     {
         if (_codec.IsValueCreated)
         {
-            throw new InvalidOperationException($"{typeof(T).Name} is registered after the first cold message");
+            throw new InvalidOperationException($"{typeof(T).Name} is registered after the first control message");
         }
 
         _coldTypes.Add(typeof(T), parts);

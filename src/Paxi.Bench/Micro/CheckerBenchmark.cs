@@ -38,7 +38,7 @@ public class CheckerBenchmark
         const long MaxDuration = 1_000;
         var random = new Random(seed);
         var free = new long[clients];
-        var drawn = new List<(long Effect, Operation Operation)>(operations);
+        var sampled = new List<(long Effect, Operation Operation)>(operations);
         for (var number = 0; number < operations; number++)
         {
             var client = number % clients;
@@ -46,7 +46,7 @@ public class CheckerBenchmark
             var length = random.NextInt64(2, MaxDuration);
             free[client] = start + length;
             var isRead = random.Next(2) == 0;
-            drawn.Add((start + random.NextInt64(1, length), new Operation
+            sampled.Add((start + random.NextInt64(1, length), new Operation
             {
                 Client = client + 1,
                 Kind = isRead ? OperationKind.Get : OperationKind.Set,
@@ -60,7 +60,7 @@ public class CheckerBenchmark
 
         var state = new Dictionary<string, string?>(StringComparer.Ordinal);
         var history = new List<Operation>(operations);
-        foreach (var (_, operation) in drawn.OrderBy(static item => item.Effect))
+        foreach (var (_, operation) in sampled.OrderBy(static item => item.Effect))
         {
             if (operation.Kind == OperationKind.Set)
             {

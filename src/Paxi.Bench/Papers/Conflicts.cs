@@ -33,10 +33,10 @@ internal static class Conflicts
                 var hot = region == ohio ? own : matrix[region, ohio] + Commit(ohio);
                 var expected = Local + (((percent * hot) + ((100 - percent) * own)) / 100);
                 var (part, count) = (percent / 100.0, results[index].Samples.Done(region).Count());
-                var drawn = Math.Abs(hot - own) * Math.Sqrt(part * (1 - part) / Math.Max(1, count));
+                var sampled = Math.Abs(hot - own) * Math.Sqrt(part * (1 - part) / Math.Max(1, count));
                 var what = $"{matrix.Regions[region]}: mean at {percent} % conflict, fz = {fz}";
                 rows.Add(new PaperRow(PaperSources.Own, what, "ms", expected,
-                    results[index].Samples.Mean(region), ToleranceOf(expected) + (StandardErrors * drawn))
+                    results[index].Samples.Mean(region), ToleranceOf(expected) + (StandardErrors * sampled))
                 {
                     Place = new PaperPlace(new PaperChart($"Mean latency at fz = {fz} (ms) over the conflict (%)"), matrix.Regions[region], percent),
                 });

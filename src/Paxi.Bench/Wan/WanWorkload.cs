@@ -134,9 +134,9 @@ internal sealed class RegionClient
     /// <param name="elapsed">The time since the load began.</param>
     public LoadOperation Next(TimeSpan elapsed)
     {
-        var drawn = _parts.Length == 1 ? 0 : _random.NextDouble() * _cumulative[^1];
+        var sampled = _parts.Length == 1 ? 0 : _random.NextDouble() * _cumulative[^1];
         var part = 0;
-        while (part < _parts.Length - 1 && drawn >= _cumulative[part])
+        while (part < _parts.Length - 1 && sampled >= _cumulative[part])
         {
             part++;
         }

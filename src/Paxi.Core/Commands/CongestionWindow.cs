@@ -11,7 +11,7 @@ namespace Paxi.Actors.Commands;
 /// trip. A sender that measured that would mistake an existing queue for distance, and starve the earlier senders.
 /// </remarks>
 /// <param name="timeout">The sender's timeout for an answer. One that is set for long delays raises the target.</param>
-internal sealed class CongestionWindow(TimeSpan timeout)
+public sealed class CongestionWindow(TimeSpan timeout)
 {
     public const int MinBytes = 128 << 10;
     public const int InitialBytes = 512 << 10;

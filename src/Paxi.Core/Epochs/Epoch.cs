@@ -141,7 +141,7 @@ public sealed record Epoch
     /// Whether the given journal is the one with which the member votes in this epoch. Always true if the epoch has no
     /// identity.
     /// </summary>
-    public bool Seats(ReplicaId member, ulong journal) => Identity is null || Identity.JournalOf(member) == journal;
+    public bool ListsJournal(ReplicaId member, ulong journal) => Identity is null || Identity.JournalOf(member) == journal;
 
     /// <summary>Whether that replica takes part in the protocol.</summary>
     public bool Involves(ReplicaId replica) => Lineup?.Has(replica) ?? Members.Contains(replica);

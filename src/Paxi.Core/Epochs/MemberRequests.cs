@@ -5,12 +5,12 @@ namespace Paxi.Actors.Epochs;
 /// <summary>Requests a membership change. The sender gets a <see cref="ChangeEnded"/>.</summary>
 /// <param name="Add">The replicas to add as voters.</param>
 /// <param name="Remove">The voters to remove.</param>
-internal sealed record ChangeMembers(IReadOnlyList<ReplicaId> Add, IReadOnlyList<ReplicaId> Remove) : IColdMessage;
+internal sealed record ChangeMembers(IReadOnlyList<ReplicaId> Add, IReadOnlyList<ReplicaId> Remove) : IControlMessage;
 
 /// <summary>How a <see cref="ChangeMembers"/> ended.</summary>
 /// <param name="Epoch">The newest epoch that this replica knows.</param>
 /// <param name="Error">Null if the change has taken effect. Otherwise a one-line error message.</param>
-public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage
+public sealed record ChangeEnded(EpochView Epoch, string? Error) : IControlMessage
 {
     /// <summary>
     /// Encodes an unknown outcome at the end of <see cref="Error"/>. It is part of the wire format, because
@@ -62,14 +62,14 @@ internal enum ChangeOutcome
 /// Asks a replica for the newest epoch that it knows. The answer is an <see cref="EpochView"/>. A joining node uses it
 /// to learn who the voters are.
 /// </summary>
-internal sealed record EpochRequest : IColdMessage
+internal sealed record EpochRequest : IControlMessage
 {
     public static readonly EpochRequest Instance = new();
 }
 
 /// <summary>An <see cref="Epochs.Epoch"/> as plain data.</summary>
 public sealed record EpochView(long Number, IReadOnlyList<ReplicaId> Voters, IReadOnlyList<ReplicaId> Before)
-    : IColdMessage
+    : IControlMessage
 {
     /// <summary>Converts an epoch to plain data that the Hyperion serializer can write.</summary>
     public static EpochView Of(Epoch epoch)

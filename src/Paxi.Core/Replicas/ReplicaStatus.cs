@@ -22,7 +22,7 @@ public enum ReplicaState : byte
 }
 
 /// <summary>Asks a replica for its status. The answer is a <see cref="ReplicaStatus"/>.</summary>
-internal sealed record StatusRequest : IColdMessage
+internal sealed record StatusRequest : IControlMessage
 {
     public static readonly StatusRequest Instance = new();
 }
@@ -36,7 +36,7 @@ internal sealed record StatusRequest : IColdMessage
 /// second are left out.
 /// </param>
 public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reason, IReadOnlyList<RoleStatus> Roles)
-    : IColdMessage
+    : IControlMessage
 {
     /// <summary>The value of a role's status key, or null if there is none.</summary>
     public string? Find(string role, string name)

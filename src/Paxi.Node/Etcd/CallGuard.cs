@@ -52,7 +52,7 @@ internal sealed class CallGuard(RestSecurity security)
             peer.Admit(_access, credential, caller);
         }
 
-        if (needed.AnyOf != Rights.None)
+        if (needed.AnyOf != Permissions.None)
         {
             throw Deny(peer, caller, Denial.OfAny(needed.AnyOf));
         }
@@ -70,7 +70,7 @@ internal sealed class CallGuard(RestSecurity security)
     /// <exception cref="RpcException">The caller lacks a permission for them, or the request is invalid.</exception>
     public void Authorize(EtcdCall call, IMessage? request)
     {
-        if (call.Caller?.May(Rights.Read | Rights.Write) == false
+        if (call.Caller?.May(Permissions.Read | Permissions.Write) == false
             && MethodAccess.CommandOf(call.Target.Descriptor, request) is { } command
             && Refusal(call, command) is { } refusal)
         {

@@ -10,11 +10,11 @@ namespace Paxi.Node.Etcd;
 /// <summary>What a method of etcd's API needs before its request is read.</summary>
 /// <param name="AnyOf">The caller needs one of these permissions. Anybody may call a method that needs none.</param>
 /// <param name="OnAnyKey">Whether a permission for only some keys counts.</param>
-internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false)
+internal readonly record struct MethodAccess(Permissions AnyOf, bool OnAnyKey = false)
 {
-    public static MethodAccess AnyUser { get; } = new(Rights.All | Rights.Monitor, OnAnyKey: true);
+    public static MethodAccess AnyUser { get; } = new(Permissions.All | Permissions.Monitor, OnAnyKey: true);
 
-    public static MethodAccess Open { get; } = new(Rights.None);
+    public static MethodAccess Open { get; } = new(Permissions.None);
 
     /// <summary>Whether a permission on any key suffices. The store then checks access to the lease itself.</summary>
     private bool IsForLease { get; init; }
@@ -25,10 +25,10 @@ internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false
         _ when method.Service == Health.Descriptor => Open,
         "Authenticate" => Open,
         "MemberList" or "AuthStatus" => AnyUser,
-        "MoveLeader" => new(Rights.Members),
-        "Hash" or "HashKV" or "Snapshot" => new(Rights.Read),
-        "Defragment" => new(Rights.Write),
-        "Compact" => new(Rights.Write | Rights.Compact),
+        "MoveLeader" => new(Permissions.Members),
+        "Hash" or "HashKV" or "Snapshot" => new(Permissions.Read),
+        "Defragment" => new(Permissions.Write),
+        "Compact" => new(Permissions.Write | Permissions.Compact),
 
         // With access control, every user gets the same refusal.
         "UserList" or "UserGet" or "RoleList" or "RoleGet" => AnyUser,
@@ -37,16 +37,16 @@ internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false
         "Status" or "Alarm" => AnyUser,
 
         // etcd's Go client holds a lease even to observe an election.
-        "LeaseGrant" or "LeaseRevoke" or "LeaseKeepAlive" => new(Rights.Write) { IsForLease = true },
-        "LeaseTimeToLive" => new(Rights.Read) { IsForLease = true },
+        "LeaseGrant" or "LeaseRevoke" or "LeaseKeepAlive" => new(Permissions.Write) { IsForLease = true },
+        "LeaseTimeToLive" => new(Permissions.Read) { IsForLease = true },
 
         // The keys of these are checked by CommandOf, for each watcher, or by the store.
-        "Txn" => new(Rights.Read | Rights.Write, OnAnyKey: true),
+        "Txn" => new(Permissions.Read | Permissions.Write, OnAnyKey: true),
         "Range" or "RangeStream" or "Watch" or "LeaseLeases" or "Leader" or "Observe" =>
-            new(Rights.Read, OnAnyKey: true),
+            new(Permissions.Read, OnAnyKey: true),
         "Put" or "DeleteRange" or "Lock" or "Unlock" or "Campaign" or "Proclaim" or "Resign" =>
-            new(Rights.Write, OnAnyKey: true),
-        _ => new(Rights.Replicate),
+            new(Permissions.Write, OnAnyKey: true),
+        _ => new(Permissions.Replicate),
     };
 
     /// <summary>A command that reads and writes the same keys as the request; null if that names no key.</summary>
@@ -68,9 +68,9 @@ internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false
     };
 
     /// <summary>Whether the caller has one of the permissions, or any permission if none is needed.</summary>
-    public bool IsHeldBy(Caller caller) => AnyOf == Rights.None
+    public bool IsHeldBy(Caller caller) => AnyOf == Permissions.None
         ? AnyUser.IsHeldBy(caller)
-        : ((OnAnyKey ? caller.RightsOnAnyKey : caller.Rights) & AnyOf) != Rights.None
+        : ((OnAnyKey ? caller.PermissionsOnAnyKey : caller.Permissions) & AnyOf) != Permissions.None
             || (IsForLease && caller.HasKeyGrants);
 
     private static KeyRange QueueOf(ByteString name) => KeyRange.Prefix(Requests.Key(name) + '/');

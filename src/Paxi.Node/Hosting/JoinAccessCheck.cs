@@ -34,7 +34,7 @@ internal static class JoinAccessCheck
     private static async Task<bool> DeniesUnknownTokenAsync(
         PaxiSettings settings, ImmutableArray<Contact> contacts, CancellationToken cancellation)
     {
-        var unknown = MachineSettings.Of(settings with { Access = new AccessRules([], Rights.All, "join-check") });
+        var unknown = MachineSettings.Of(settings with { Access = new AccessRules([], Permissions.All, "join-check") });
         try
         {
             await new DiscoveryClient("--join", contacts, Timeout, unknown).AskAsync(cancellation);

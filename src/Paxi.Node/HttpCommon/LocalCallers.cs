@@ -16,14 +16,14 @@ internal static class LocalCallers
 
     /// <summary>Why a replica without users refuses this request; null if it has users, or accepts it.</summary>
     /// <param name="anyOf">The permissions of which the request needs one.</param>
-    public static string? WhyForbidden(HttpContext context, AccessRules rules, Rights anyOf)
+    public static string? WhyForbidden(HttpContext context, AccessRules rules, Permissions anyOf)
     {
         if (!rules.IsLocalOnly(anyOf))
         {
             return null;
         }
 
-        if (context.Connection.RemoteIpAddress is not { } source || !OwnMachine.Has(source))
+        if (context.Connection.RemoteIpAddress is not { } source || !LocalMachine.Has(source))
         {
             return OpenAccess.Refusal;
         }

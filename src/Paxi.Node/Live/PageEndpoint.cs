@@ -51,7 +51,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
         return new PageEndpoint(survey, FaultsOfAsync);
 
         bool TakesFaults(IActorRef sender) =>
-            access.Admin && (!settings.Access.IsLocalOnly(Rights.Faults) || OwnMachine.Has(sender, own));
+            access.Admin && (!settings.Access.IsLocalOnly(Permissions.Faults) || LocalMachine.Has(sender, own));
 
         async Task<AdminEndpoint?> FaultsOfAsync(ReplicaId id)
         {

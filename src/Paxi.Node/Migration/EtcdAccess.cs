@@ -61,16 +61,16 @@ internal sealed class EtcdAccess
         var range = new KeyRange(permission.Key.Memory, permission.RangeEnd.Memory);
         return new KeyGrant(range, permission.Access switch
         {
-            PermissionRecord.Types.Access.Read => Rights.Read,
-            PermissionRecord.Types.Access.Write => Rights.Write,
-            PermissionRecord.Types.Access.ReadWrite => Rights.Read | Rights.Write,
-            _ => Rights.None,
+            PermissionRecord.Types.Access.Read => Permissions.Read,
+            PermissionRecord.Types.Access.Write => Permissions.Write,
+            PermissionRecord.Types.Access.ReadWrite => Permissions.Read | Permissions.Write,
+            _ => Permissions.None,
         });
     }
 
     /// <summary>etcd sorts an empty bound after all keys, so a range that starts with one grants nothing.</summary>
     private static bool IsExpressible(KeyGrant grant) =>
-        grant is { Rights: not Rights.None, Range.Start.IsEmpty: false }
+        grant is { Permissions: not Permissions.None, Range.Start.IsEmpty: false }
         && grant.Range.Contains(grant.Range.Start.Span) && KeyGrantsSetting.Write(grant) is not null;
 
     private IEnumerable<string> LinesOf(User user)

@@ -76,7 +76,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     /// <summary><c>{"Key":…,"Value":base64 or null,"ClientID":…,"CommandID":…}</c>; without a value it reads.</summary>
     public async Task PostJsonAsync(HttpContext context)
     {
-        var readsOnly = _limited?.Caller.RightsOnAnyKey.HasFlag(Rights.Write) == false;
+        var readsOnly = _limited?.Caller.PermissionsOnAnyKey.HasFlag(Permissions.Write) == false;
         var (limit, what) = readsOnly ? (MaxJsonReadBytes,
             "without the permission write, the body") : (MaxJsonBytes, "the body");
         if (await ReadBodyAsync(context, limit, what) is not { } body)

@@ -58,28 +58,28 @@ internal static class Routes
 
         // The endpoints of the store check each of their commands.
         var held = route is Route.Key or Route.Json or Route.Api or Route.Members
-            ? caller?.RightsOnAnyKey
-            : caller?.Rights;
+            ? caller?.PermissionsOnAnyKey
+            : caller?.Permissions;
         var anyOf = AnyOf(route, method);
-        return (held & anyOf) is null or Rights.None ? Denial.OfAny(anyOf) : null;
+        return (held & anyOf) is null or Permissions.None ? Denial.OfAny(anyOf) : null;
     }
 
     /// <summary>The caller needs one of these permissions. A route that is not listed is always denied.</summary>
-    public static Rights AnyOf(Route route, string method) => route switch
+    public static Permissions AnyOf(Route route, string method) => route switch
     {
-        Route.Key or Route.Api => Answers.IsGetOrHead(method) ? Rights.Read : Rights.Write,
+        Route.Key or Route.Api => Answers.IsGetOrHead(method) ? Permissions.Read : Permissions.Write,
         // The body determines which of the two is needed.
-        Route.Json => Rights.Read | Rights.Write,
-        Route.Health or Route.Status => Rights.Read | Rights.Monitor,
-        Route.Owner or Route.History or Route.PageState => Rights.Read,
+        Route.Json => Permissions.Read | Permissions.Write,
+        Route.Health or Route.Status => Permissions.Read | Permissions.Monitor,
+        Route.Owner or Route.History or Route.PageState => Permissions.Read,
         // Any user may list the members, because clients need them to find the cluster.
-        Route.Members => Rights.All | Rights.Monitor,
-        Route.Keys or Route.RangeSnapshot or Route.PageKeys => Rights.Read,
+        Route.Members => Permissions.All | Permissions.Monitor,
+        Route.Keys or Route.RangeSnapshot or Route.PageKeys => Permissions.Read,
         // A journal also has deleted values and the sessions of clients, which only replicas may see.
-        Route.Journal => Rights.Replicate,
-        Route.ChangeMembers or Route.ChangeQuota => Rights.Members,
-        Route.Fault or Route.PageFault => Rights.Faults,
-        _ => Rights.None,
+        Route.Journal => Permissions.Replicate,
+        Route.ChangeMembers or Route.ChangeQuota => Permissions.Members,
+        Route.Fault or Route.PageFault => Permissions.Faults,
+        _ => Permissions.None,
     };
 
     /// <summary>The keys of a request that reveals nothing about other keys; otherwise null.</summary>

@@ -155,7 +155,7 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
         catch (StoreRefusedException refused)
             when (refused.Fault == StoreFault.NotBegun && request.LeaseScope is { } own)
         {
-            // A scope needs the consent of every voter, which the write of the key did not. Until they agree, no other
+            // A scope needs the agreement of every voter, which the write of the key did not. Until they agree, no other
             // limited user can attach a key to the lease, so a separate check is enough.
             return await IsWithinAsync(entry.Lease, own, request.Aborted) ? await SendAsync(null) : TimeSpan.Zero;
         }

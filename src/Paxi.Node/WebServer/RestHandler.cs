@@ -140,7 +140,7 @@ internal sealed class RestHandler(
         }
 
         access.Admit(context, caller!);
-        var keys = caller!.May(Rights.Read | Rights.Write) ? store : store.For(caller, access);
+        var keys = caller!.May(Permissions.Read | Permissions.Write) ? store : store.For(caller, access);
         return ServeAsync(context, path, route, keys, caller);
     }
 

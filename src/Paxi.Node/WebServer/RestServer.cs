@@ -99,7 +99,7 @@ internal static class RestServer
     {
         if (connection.Features.Get<ConnectionGuard.Peer>() is { } peer
             && access.Rules.Identify(peer.Certificate)
-                is { Name: not Caller.AnonymousName, RightsOnAnyKey: not Rights.None } caller)
+                is { Name: not Caller.AnonymousName, PermissionsOnAnyKey: not Permissions.None } caller)
         {
             peer.Admit(access, peer.Certificate, caller);
         }

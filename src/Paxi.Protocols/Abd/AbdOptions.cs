@@ -29,7 +29,7 @@ internal sealed record AbdOptions : ProtocolOptions
     public TimeSpan ForgetInterval { get; init; }
 
     /// <summary>The timeout of a round without a quorum. Its clients have tried another replica by then.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan WaitTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     public static AbdOptions Create(Config paxi) => new(paxi);

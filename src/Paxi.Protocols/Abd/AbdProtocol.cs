@@ -22,7 +22,7 @@ internal sealed class AbdProtocol : IProtocol
         forget-interval = 30s
         """)
     {
-        Drawn = [new("forget-interval", ["50ms", "300ms", "2s", "30s"])],
+        Sampled = [new("forget-interval", ["50ms", "300ms", "2s", "30s"])],
     };
 
     public string Name => "abd";

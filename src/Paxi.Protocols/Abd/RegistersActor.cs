@@ -41,7 +41,7 @@ internal sealed class RegistersActor : RoleActor
     {
         var clock = Context.System.Clock();
         (_context, _options, _table) = (context, options, new RegisterTable(context.Store));
-        _rounds = new RoundTable(context, this, AbdProtocol.Registers, options.RetransmitInterval, options.Patience);
+        _rounds = new RoundTable(context, this, AbdProtocol.Registers, options.RetransmitInterval, options.WaitTimeout);
         _operations = new OperationCoordinator(context, options, _table, _rounds, this, clock);
         _collector = new TombstoneCollector(context, options, _table, _rounds, this, clock);
         context.CountTowardsQuota(() => _table.Bytes);

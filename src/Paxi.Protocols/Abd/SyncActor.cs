@@ -29,7 +29,7 @@ internal sealed class SyncActor : RoleActor
     public SyncActor(ReplicaContext context, AbdOptions options)
     {
         (_context, _options, _old) = (context, options, context.OldQuorums);
-        _rounds = new RoundTable(context, this, AbdProtocol.Sync, options.RetransmitInterval, options.Patience);
+        _rounds = new RoundTable(context, this, AbdProtocol.Sync, options.RetransmitInterval, options.WaitTimeout);
         _hasStarted = RegisterTable.FindGeneration(context.Store) > 0;
     }
 

@@ -28,7 +28,7 @@ internal sealed record BlockchainOptions : ProtocolOptions
     {
         Agreed = ["confirmations", "block-interval"],
         Durable = ["finality", "difficulty"],
-        Drawn =
+        Sampled =
         [
             new("confirmations", ["1", "2", "3", "6", "6"]),
             new("block-interval", ["10ms", "20ms", "20ms", "30ms"]),

@@ -419,7 +419,7 @@ internal sealed class ChainActor : RoleActor
     private void Read(Batch queries, long slot)
     {
         _readCount += queries.Count;
-        Learner.Tell(new ReadAt(queries, slot, Now + _options.ReadPatience), Self);
+        Learner.Tell(new ReadAt(queries, slot, Now + _options.ReadTimeout), Self);
     }
 
     // Coping with server failures (section 3.1): the epochs are the paper's master, and each starts a new chain.

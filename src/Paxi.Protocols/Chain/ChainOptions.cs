@@ -18,7 +18,7 @@ internal sealed record ChainOptions : ProtocolOptions
         """)
     {
         Agreed = ["craq", "leave-out-after"],
-        Drawn = [new("craq", ["on", "off"]), new("leave-out-after", ["300ms", "1s", "3s"])],
+        Sampled = [new("craq", ["on", "off"]), new("leave-out-after", ["300ms", "1s", "3s"])],
     };
 
     private ChainOptions(Config paxi)
@@ -48,7 +48,7 @@ internal sealed record ChainOptions : ProtocolOptions
     public TimeSpan LeavesOutAfter { get; init; }
 
     /// <summary>The timeout of a read. The read is then dropped, and its client retries.</summary>
-    public TimeSpan ReadPatience => 4 * ElectionTimeout;
+    public TimeSpan ReadTimeout => 4 * ElectionTimeout;
 
     internal LogOptions Log { get; }
 

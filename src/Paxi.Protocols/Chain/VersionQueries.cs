@@ -72,7 +72,7 @@ internal sealed class VersionQueries(ReplicaContext context, ChainOptions option
     {
         foreach (var (round, query) in _open.ToArray())
         {
-            if (now - query.SentAt > options.ReadPatience)
+            if (now - query.SentAt > options.ReadTimeout)
             {
                 _open.Remove(round);
                 _commands -= query.Reads.Sum(static reads => reads.Count);

@@ -30,7 +30,7 @@ internal sealed record DynamoOptions : ProtocolOptions
     public static readonly ProtocolSettings Settings = new("dynamo", Defaults)
     {
         Agreed = ["n", "virtual-nodes"],
-        Drawn =
+        Sampled =
         [
             new("n", ["2", "3", "3", "4"]), new("r", ["1", "2", "2"]), new("w", ["1", "2", "2", "2"]),
             new("virtual-nodes", ["1", "8", "64"]), new("suspect-after", ["150ms", "400ms"]),

@@ -78,7 +78,7 @@ internal sealed class Agreement
             case Waiting waiting: Recoverer.On(waiting); break;
             case Checkpoint checkpoint: Checkpointer.On(checkpoint); break;
             case Checkpointed checkpointed: Checkpointer.On(checkpointed); break;
-            case Beat beat: OnBeat(beat); break;
+            case PeerHeartbeat heartbeat: OnHeartbeat(heartbeat); break;
             case Fetch fetch: _fetcher.On(fetch); break;
             case Fetched fetched: _fetcher.On(fetched); break;
             default: return false;
@@ -151,18 +151,18 @@ internal sealed class Agreement
         _bytesUnheard > MaxBytesUnheard && !_peers.InTouch.Contains(_context.Quorums.IndexOf(sender));
 
     /// <summary>A non-voter gets no broadcasts, so a voter answers each of its heartbeats with its own.</summary>
-    private void OnBeat(Beat beat)
+    private void OnHeartbeat(PeerHeartbeat heartbeat)
     {
-        Table.See(beat.Seen);
-        if (_context.Quorums.IndexOf(beat.From) is >= 0 and var member)
+        Table.See(heartbeat.Seen);
+        if (_context.Quorums.IndexOf(heartbeat.From) is >= 0 and var member)
         {
-            var before = _peers.Take(member, beat);
-            _fetcher.On(beat, _isMember ? before : null);
-            Checkpointer.On(before ?? beat);
+            var before = _peers.Take(member, heartbeat);
+            _fetcher.On(heartbeat, _isMember ? before : null);
+            Checkpointer.On(before ?? heartbeat);
         }
         else if (_isMember)
         {
-            Outbox.Send(beat.From, _heartbeats.Current());
+            Outbox.Send(heartbeat.From, _heartbeats.Current());
         }
     }
 

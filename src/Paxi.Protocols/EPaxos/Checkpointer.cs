@@ -75,14 +75,14 @@ internal sealed class Checkpointer(
     /// Adopts a peer's cut while no majority answers. The floors already cover that cut, and the peer has committed
     /// what its majority had seen. Otherwise a replica that receives commits but reaches few peers would keep them all.
     /// </summary>
-    public void On(Beat beat)
+    public void On(PeerHeartbeat heartbeat)
     {
-        if (_rounds.Count == 0 || !table.Committed.Covers(beat.Committed))
+        if (_rounds.Count == 0 || !table.Committed.Covers(heartbeat.Committed))
         {
             return;
         }
 
-        var cut = table.Collect(column => Math.Max(column.Cut, Math.Min(_wanted[column.Owner], beat.Cut[column.Owner])));
+        var cut = table.Collect(column => Math.Max(column.Cut, Math.Min(_wanted[column.Owner], heartbeat.Cut[column.Owner])));
         if (cut.Covers(table.Gone) && !table.Cut.Covers(cut))
         {
             table.RaiseFloor(cut);

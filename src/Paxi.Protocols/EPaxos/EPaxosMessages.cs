@@ -37,7 +37,7 @@ namespace Paxi.Protocols.EPaxos;
 //       | Waiting ----------------------> |     until the rivals are committed, or one of them must give way
 //       | Accept, Commit ---------------> |
 //
-// Not in the papers: Checkpoint, before instances are forgotten and when the members change (Checkpointer.cs); Beat,
+// Not in the papers: Checkpoint, before instances are forgotten and when the members change (Checkpointer.cs); PeerHeartbeat,
 // Fetch and SnapshotQuery, by which a replica catches up (Fetcher.cs).
 //
 // The other differences from [1], and why they are safe:
@@ -158,7 +158,7 @@ internal sealed record Checkpointed(ReplicaId From, long Round, Frontier Floor, 
 /// <param name="Committed">The instances that the sender has committed.</param>
 /// <param name="Seen">The instances that the sender knows to exist.</param>
 /// <param name="Cut">The instances that the sender has truncated after a checkpoint.</param>
-internal sealed record Beat(ReplicaId From, VoteSet Hears, Frontier Committed, Frontier Seen, Frontier Cut) : IWireMessage
+internal sealed record PeerHeartbeat(ReplicaId From, VoteSet Hears, Frontier Committed, Frontier Seen, Frontier Cut) : IWireMessage
 {
     public int SizeHint => 16 + Committed.Size + Seen.Size + Cut.Size;
 }

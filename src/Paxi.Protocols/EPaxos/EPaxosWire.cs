@@ -155,7 +155,7 @@ internal static class EPaxosWire
         registry.Register<Checkpointed>(44, Role,
             static (message, writer) => writer.Put(message.Round).Put(message.Floor).Put(message.Seen),
             static (ref reader, from) => new(from, reader.VarInt(), reader.ReadFrontier(), reader.ReadFrontier()));
-        registry.Register<Beat>(45, Role,
+        registry.Register<PeerHeartbeat>(45, Role,
             static (message, writer) => writer.Put(message.Committed).Put(message.Seen).Put(message.Cut).VarUInt(message.Hears.Bits),
             static (ref reader, from) => new(from, Committed: reader.ReadFrontier(), Seen: reader.ReadFrontier(),
                 Cut: reader.ReadFrontier(), Hears: new VoteSet(reader.VarUInt())));

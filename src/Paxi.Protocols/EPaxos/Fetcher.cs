@@ -21,11 +21,11 @@ internal sealed class Fetcher(
     /// Fetches if a heartbeat reveals a lost commit. A commit can no longer be in transit if the peer's previous
     /// heartbeat listed it, or if it is the peer's own, which was sent before this heartbeat.
     /// </summary>
-    public void On(Beat beat, Beat? before)
+    public void On(PeerHeartbeat heartbeat, PeerHeartbeat? before)
     {
-        if (!table.Committed.Covers((before ?? beat).Committed) || beat.Committed[beat.From] > table[beat.From].Committed)
+        if (!table.Committed.Covers((before ?? heartbeat).Committed) || heartbeat.Committed[heartbeat.From] > table[heartbeat.From].Committed)
         {
-            Ask(beat.From);
+            Ask(heartbeat.From);
         }
     }
 

@@ -9,11 +9,11 @@ namespace Paxi.Protocols.EPaxos;
 internal sealed class Heartbeats(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, Peers peers)
 {
-    private Beat _durable = new(context.Self, default, Frontier.Empty, Frontier.Empty, Frontier.Empty);
+    private PeerHeartbeat _durable = new(context.Self, default, Frontier.Empty, Frontier.Empty, Frontier.Empty);
     private int _waiting;
     private long _ticks;
 
-    public Beat Current() => new(context.Self, peers.Reported, table.Committed, table.Seen, table.Cut);
+    public PeerHeartbeat Current() => new(context.Self, peers.Reported, table.Committed, table.Seen, table.Cut);
 
     public void Broadcast()
     {

@@ -14,13 +14,13 @@ internal sealed class Peers
     private readonly int _self;
 
     /// <summary>By member: its last heartbeat, when that came, and when it was last in touch with a quorum.</summary>
-    private readonly (Beat? Beat, TimeSpan HeardAt, TimeSpan AbleAt)[] _members;
+    private readonly (PeerHeartbeat? PeerHeartbeat, TimeSpan HeardAt, TimeSpan AbleAt)[] _members;
 
     public Peers(ReplicaContext context, EPaxosOptions options, ITimeProvider clock)
     {
         (_context, _timeout, _clock) = (context, options.ElectionTimeout, clock);
         _self = context.Quorums.IndexOf(context.Self);
-        _members = [.. context.Members.Select(_ => ((Beat?)null, clock.MonotonicClock, clock.MonotonicClock))];
+        _members = [.. context.Members.Select(_ => ((PeerHeartbeat?)null, clock.MonotonicClock, clock.MonotonicClock))];
         Update();
     }
 
@@ -33,18 +33,18 @@ internal sealed class Peers
     /// <summary>Whether this replica exchanges messages with a quorum, so that it can finish an instance.</summary>
     public bool HasQuorum => _context.Quorums.IsPhase2Quorum(InTouch);
 
-    /// <summary>The value of <see cref="Beat.Hears"/>.</summary>
+    /// <summary>The value of <see cref="PeerHeartbeat.Hears"/>.</summary>
     public VoteSet Reported => HasQuorum || _self < 0 ? Heard : Heard.Without(_self);
 
     /// <summary>Records a member's heartbeat.</summary>
     /// <returns>That member's previous heartbeat.</returns>
-    public Beat? Take(int member, Beat beat)
+    public PeerHeartbeat? Take(int member, PeerHeartbeat heartbeat)
     {
         var (before, _, ableAt) = _members[member];
-        var isAble = beat.Hears.Contains(member)
-            && _context.Quorums.IsPhase2Quorum(beat.Hears.Intersect(VoteSet.All(_members.Length)));
+        var isAble = heartbeat.Hears.Contains(member)
+            && _context.Quorums.IsPhase2Quorum(heartbeat.Hears.Intersect(VoteSet.All(_members.Length)));
         var now = _clock.MonotonicClock;
-        _members[member] = (beat, now, isAble ? now : ableAt);
+        _members[member] = (heartbeat, now, isAble ? now : ableAt);
         Update();
         return before;
     }
@@ -58,7 +58,7 @@ internal sealed class Peers
             if (member == _self || Silence(member) <= _timeout)
             {
                 Heard = Heard.With(member);
-                InTouch = _members[member].Beat?.Hears.Contains(_self) == false
+                InTouch = _members[member].PeerHeartbeat?.Hears.Contains(_self) == false
                     ? InTouch
                     : InTouch.With(member);
             }
@@ -75,7 +75,7 @@ internal sealed class Peers
     {
         foreach (var member in InTouch)
         {
-            if (member != _self && _members[member] is { Beat: not null } peer && peer.AbleAt == peer.HeardAt)
+            if (member != _self && _members[member] is { PeerHeartbeat: not null } peer && peer.AbleAt == peer.HeardAt)
             {
                 return _context.Members[member];
             }
@@ -89,7 +89,7 @@ internal sealed class Peers
     {
         foreach (var member in InTouch)
         {
-            if (_members[member].Beat?.Committed.Contains(instance) == true)
+            if (_members[member].PeerHeartbeat?.Committed.Contains(instance) == true)
             {
                 return true;
             }

@@ -23,7 +23,7 @@ internal sealed record HPaxosOptions(PaxosOptions Classic, LogOptions Log, int F
     {
         Agreed = ["fast-quorum"],
         MayBeNothing = ["reopen-after"],
-        Drawn =
+        Sampled =
         [
             new("fast-quorum", ["smallest", "smallest", "smallest", "all"]),
             new("reopen-after", ["0ms", "0ms", "5ms", "500ms"]),

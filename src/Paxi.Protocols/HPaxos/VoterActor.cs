@@ -682,7 +682,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
 
     private void SendHeartbeat(Coordinator coordinator)
     {
-        Detector.Tell(new Beat(_promised));
+        Detector.Tell(new StartHeartbeats(_promised));
         Announce(coordinator);
         coordinator.Retransmit(_election.RetransmitTimeout, Now);
         Fill();

@@ -310,7 +310,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
 
     private void OnTick(Leadership leadership)
     {
-        _context.Role(KernelRoles.Detector).Tell(new Beat(leadership.Ballot), Self);
+        _context.Role(KernelRoles.Detector).Tell(new StartHeartbeats(leadership.Ballot), Self);
         leadership.SendCommit(toPeers: true);
         leadership.Retransmit(_election.RetransmitTimeout);
     }

@@ -142,7 +142,7 @@ internal sealed class Leadership(
         {
             _reads.End(round);
             counters.Reads += round.Reads.Count;
-            var deadline = clock.MonotonicClock + options.ReadPatience;
+            var deadline = clock.MonotonicClock + options.ReadTimeout;
             context.Role(PaxosRoles.Learner).Tell(new ReadAt(round.Reads, round.Slot, deadline));
             Fill();
         }

@@ -48,7 +48,7 @@ internal sealed class ReaderActor : RoleActor
         _refusedCommands = new RoleCounter(PaxosMetrics.RefusedCommands, context.Self);
         _nearest = new NearestQuorum<long>(context.Quorums.IsPhase1Quorum, Context.System.Clock());
         _flusher = new Flusher(this, Self);
-        _rounds = new RoundTable(context, this, PaxosRoles.Reader, options.RetransmitInterval, options.ReadPatience);
+        _rounds = new RoundTable(context, this, PaxosRoles.Reader, options.RetransmitInterval, options.ReadTimeout);
     }
 
     public static Props Props(ReplicaContext context, PaxosOptions options) =>
@@ -118,7 +118,7 @@ internal sealed class ReaderActor : RoleActor
                 break;
             case ReadMode.Leader:
                 _waitingCommands += requests.Batch.Count;
-                _waitingForLease.Enqueue((requests.Batch, Now + _options.ReadPatience));
+                _waitingForLease.Enqueue((requests.Batch, Now + _options.ReadTimeout));
                 if (!Timers.IsTimerActive(LeasesDue.Instance))
                 {
                     Timers.StartPeriodicTimer(LeasesDue.Instance, LeasesDue.Instance, _options.RetransmitInterval);
@@ -140,7 +140,7 @@ internal sealed class ReaderActor : RoleActor
     private void ReadByLog(Batch batch) => _context.Role(PaxosRoles.Leader).Tell(new Propose(batch), Self);
 
     private void Read(Batch batch, long slot, bool isLeased = false) =>
-        _context.Role(PaxosRoles.Learner).Tell(new ReadAt(batch, slot, Now + _options.ReadPatience, isLeased), Self);
+        _context.Role(PaxosRoles.Learner).Tell(new ReadAt(batch, slot, Now + _options.ReadTimeout, isLeased), Self);
 
     private void Refuse(Batch batch, RefusalReason reason)
     {

@@ -29,7 +29,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
     private readonly ImmutableArray<ReplicaId> _replicas;
     private readonly ReplicaId[] _nonMembers;
     private readonly bool _isMember;
-    private readonly TimeSpan _deference;
+    private readonly TimeSpan _extraDelay;
     private readonly GroupLinks _links;
     private readonly ReplicaContext _roles;
     private readonly HeldRequests<(Batch Batch, ReadMode Mode)> _held;
@@ -39,7 +39,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
 
     public GroupActor(ReplicaContext outer, PaxosOptions options, GroupPlan plan)
     {
-        (_outer, _options, _number, _replicas, _deference) = (outer, options, plan.Number, plan.Replicas, plan.Deference);
+        (_outer, _options, _number, _replicas, _extraDelay) = (outer, options, plan.Number, plan.Replicas, plan.ExtraElectionDelay);
         _isMember = _replicas.Contains(outer.Self);
         _held = new HeldRequests<(Batch, ReadMode)>(this, Context.System.Clock());
         _nonMembers = [.. outer.Members.Where(member => !_replicas.Contains(member))];
@@ -74,7 +74,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         }
 
         _roles.Add(KernelRoles.Gateway, Self);
-        var detector = _options.Detector with { Place = _replicas.IndexOf(_outer.Self), Deference = _deference };
+        var detector = _options.Detector with { Place = _replicas.IndexOf(_outer.Self), ExtraElectionDelay = _extraDelay };
         Start(KernelRoles.Detector, DetectorActor.Props(_roles, detector));
         Start(PaxosRoles.Leader, LeaderActor.Props(_roles, _options));
         Start(PaxosRoles.Acceptor, AcceptorActor.Props(_roles, _options));

@@ -10,6 +10,6 @@ namespace Paxi.Protocols.PaxosGroups;
 /// <param name="Replicas">The members, in the order in which they campaign in the first election.</param>
 internal sealed record GroupPlan(byte Number, string Log, ImmutableArray<ReplicaId> Replicas, QuorumSystem Quorums)
 {
-    /// <inheritdoc cref="Actors.Detector.DetectorOptions.Deference"/>
-    public TimeSpan Deference { get; init; }
+    /// <inheritdoc cref="Actors.Detector.DetectorOptions.ExtraElectionDelay"/>
+    public TimeSpan ExtraElectionDelay { get; init; }
 }

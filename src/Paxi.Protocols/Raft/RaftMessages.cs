@@ -36,7 +36,7 @@ namespace Paxi.Protocols.Raft;
 /// <summary>What a Raft replica stores besides its log.</summary>
 /// <param name="Term">The highest term that it has seen.</param>
 /// <param name="VotedFor">The candidate that got its vote in that term, if any.</param>
-internal sealed record RaftState(long Term, ReplicaId? VotedFor)
+public sealed record RaftState(long Term, ReplicaId? VotedFor)
 {
     /// <summary>The state that follows this one.</summary>
     /// <exception cref="InvalidOperationException">The change would violate an invariant.</exception>

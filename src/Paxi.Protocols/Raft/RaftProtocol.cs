@@ -4,7 +4,7 @@ using Paxi.Actors.Simple;
 namespace Paxi.Protocols.Raft;
 
 /// <summary>Raft. <see cref="RaftReplica"/> has the algorithm.</summary>
-internal sealed class RaftProtocol() : SimpleProtocol<RaftReplica>("raft")
+public sealed class RaftProtocol() : SimpleProtocol<RaftReplica>("raft")
 {
     /// <inheritdoc/>
     public override bool ChangesMembers => true;

@@ -10,7 +10,7 @@ namespace Paxi.Protocols.Raft;
 /// and that the replica votes once in a term. <see cref="ReplicatedLog.Truncate"/>, the only way to replace an entry,
 /// checks that a committed entry never changes.
 /// </remarks>
-internal class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITransfersLeadership
+public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITransfersLeadership
 {
     /// <summary>How long a new commit index waits for an entry that can carry it to the followers.</summary>
     private static readonly TimeSpan s_commitDelay = TimeSpan.FromMilliseconds(5);

@@ -189,11 +189,11 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
     {
         if (reads.Mode == ReadMode.Any)
         {
-            Learner.Tell(new ReadAt(reads.Batch, 0, Now + _options.ReadPatience));
+            Learner.Tell(new ReadAt(reads.Batch, 0, Now + _options.ReadTimeout));
         }
         else if (_state is Sequencer sequencer && Now < sequencer.LeaseUntil)
         {
-            Learner.Tell(new ReadAt(reads.Batch, sequencer.SlotFor(reads.Batch), Now + _options.ReadPatience));
+            Learner.Tell(new ReadAt(reads.Batch, sequencer.SlotFor(reads.Batch), Now + _options.ReadTimeout));
         }
         else if (_state is Sequencer || !_options.HasLeases)
         {
@@ -301,7 +301,7 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
         }
         else if (_state is Sequencer sequencer)
         {
-            Detector.Tell(new Beat(sequencer.View.Ballot));
+            Detector.Tell(new StartHeartbeats(sequencer.View.Ballot));
             sequencer.Announce();
         }
 

@@ -111,12 +111,12 @@ internal sealed record Missing(ReplicaId From, Ballot View, long FirstSlot) : IV
 internal sealed record ViewRequest(ReplicaId From, Ballot View, long FirstSlot) : IWireMessage;
 
 /// <summary>Phase 1b: one chunk of the answer, as in <see cref="Paxos.Promise"/>.</summary>
-/// <param name="Testimony">The witness state, in the last chunk of a replica that was one of five voters.</param>
+/// <param name="WitnessState">The witness state, in the last chunk of a replica that was one of five voters.</param>
 internal sealed record ViewVote(
     ReplicaId From, Ballot View, long FirstSlot, bool IsLast, long Truncated, long Decided, IReadOnlyList<LogEntry> Entries,
-    WitnessReport? Testimony) : IWireMessage
+    WitnessReport? WitnessState) : IWireMessage
 {
-    public int SizeHint => 256 + LogWire.SizeOf(Entries) + (Testimony?.Held.Sum(static held => held.Size) ?? 0);
+    public int SizeHint => 256 + LogWire.SizeOf(Entries) + (WitnessState?.Held.Sum(static held => held.Size) ?? 0);
 }
 
 /// <summary>Rejects a message, because the sender has promised this later view.</summary>

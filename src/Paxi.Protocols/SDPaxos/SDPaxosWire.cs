@@ -128,10 +128,10 @@ internal static class SDPaxosWire
         writer.VarInt(vote.Truncated);
         writer.VarInt(vote.Decided);
         LogWire.WriteEntries(vote.Entries, writer);
-        writer.Bool(vote.Testimony is not null);
-        if (vote.Testimony is not null)
+        writer.Bool(vote.WitnessState is not null);
+        if (vote.WitnessState is not null)
         {
-            WriteWitnessReport(vote.Testimony, writer);
+            WriteWitnessReport(vote.WitnessState, writer);
         }
     }
 

@@ -55,8 +55,8 @@ internal sealed class Witness
     /// <param name="votes">The last chunk of each promise of a majority.</param>
     public static List<LogEntry> Infer(IReadOnlyList<ViewVote> votes)
     {
-        var testimonies = votes.Select(static vote => vote.Testimony).OfType<WitnessReport>().ToList();
-        var furthest = testimonies.MaxBy(static report => (report.View, report.Slot));
+        var witnessStates = votes.Select(static vote => vote.WitnessState).OfType<WitnessReport>().ToList();
+        var furthest = witnessStates.MaxBy(static report => (report.View, report.Slot));
         var absent = furthest?.Members.Where(member => votes.All(vote => vote.From != member)).ToList() ?? [];
         if (furthest is null || !absent.Remove(furthest.View.Owner) || absent is not [var owner])
         {
@@ -64,7 +64,7 @@ internal sealed class Witness
         }
 
         var turn = furthest.Turns[furthest.Members.IndexOf(owner)];
-        return [.. testimonies.Where(report => report.View == furthest.View)
+        return [.. witnessStates.Where(report => report.View == furthest.View)
             .SelectMany(static report => report.Held)
             .Where(held => held.Owner == owner && held.Index > turn)
             .DistinctBy(static held => held.Index)

@@ -22,7 +22,7 @@ internal sealed class VPaxosProtocol : ZoneProtocol
     {
         Durable = [ZoneOptions.Fz],
         MayBeNothing = [ZoneOptions.Fz, "master-zone"],
-        Drawn =
+        Sampled =
         [
             new(ZoneOptions.Fz, ["0", "1", "1"]),
             new("move-timeout", ["50ms", "500ms", "3s"]),

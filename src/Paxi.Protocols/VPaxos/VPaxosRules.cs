@@ -71,23 +71,23 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
         _ => row,
     };
 
-    public override Errand? NextStep(View view)
+    public override PendingStep? NextStep(View view)
     {
         var (key, here, master, own) = view;
         if (IsArriving(view))
         {
-            return new Errand(here, new Step(Activate, key, master.Ballot));
+            return new PendingStep(here, new Step(Activate, key, master.Ballot));
         }
 
         var isLeaving = master.Zone == here && master.IsMoving && own.Ballot == master.Ballot;
         return own.Custody switch
         {
-            Custody.Serving when isLeaving => new Errand(here, new Step(Release, key, own.Ballot)),
-            Custody.Suspended when master.Ballot > own.NextBallot => new Errand(here, new Step(Forget, key, own.NextBallot)),
+            Custody.Serving when isLeaving => new PendingStep(here, new Step(Release, key, own.Ballot)),
+            Custody.Suspended when master.Ballot > own.NextBallot => new PendingStep(here, new Step(Forget, key, own.NextBallot)),
             Custody.Suspended when own.IsMoving && own.NextBallot >= master.NextBallot =>
-                new Errand(Wide, new Step(Complete, key, own.NextBallot) { Before = own.Ballot }),
+                new PendingStep(Wide, new Step(Complete, key, own.NextBallot) { Before = own.Ballot }),
             Custody.Suspended when isLeaving =>
-                new Errand(master.NextZone, new Step(Adopt, key, master.NextBallot) { Before = own.Ballot, State = own.State })
+                new PendingStep(master.NextZone, new Step(Adopt, key, master.NextBallot) { Before = own.Ballot, State = own.State })
                 {
                     Instead = master.NextZone == here ? null : (moveTimeout + (master.FailedMoves * Grace), MoveTo(view, here)),
                 },
@@ -101,11 +101,11 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
     /// </summary>
     public override int GroupFor(IReadOnlyList<View> views, int asked) => views.Min(ZoneOf) ?? views[0].Here;
 
-    public override Errand? Fetch(View view, int group) => view.Wide.IsMoving || ZoneOf(view) == group ? null : MoveTo(view, group);
+    public override PendingStep? Fetch(View view, int group) => view.Wide.IsMoving || ZoneOf(view) == group ? null : MoveTo(view, group);
 
     public override bool HandsOver(int group) => true;
 
-    public override Errand? HandOver(View view, int zone) => view.Wide.NextBallot == view.Local.Ballot ? MoveTo(view, zone) : null;
+    public override PendingStep? HandOver(View view, int zone) => view.Wide.NextBallot == view.Local.Ballot ? MoveTo(view, zone) : null;
 
     /// <summary>Whether a zone has the state that this ballot begins with.</summary>
     private static bool Awaits(Row own, long ballot) =>
@@ -114,7 +114,7 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
     private static bool IsArriving(View view) => view.Wide.Zone == view.Here && Awaits(view.Local, view.Wide.Ballot);
 
     /// <summary>The step names the active ballot too, so that it cannot undo a move that just completed.</summary>
-    private static Errand MoveTo(View view, int zone) =>
+    private static PendingStep MoveTo(View view, int zone) =>
         new(Wide, new Step(Move, view.Object, view.Wide.NextBallot + 1) { Zone = zone, Before = view.Wide.Ballot });
 
     /// <summary>Commands wait where their object arrives, even if it will leave, or they may never reach it.</summary>

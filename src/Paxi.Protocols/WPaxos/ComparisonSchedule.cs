@@ -120,9 +120,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// neither table changes any more, those decisions were lost, and a comparison is scheduled.
     /// </summary>
     /// <returns>Whether the tables are equal.</returns>
-    public bool OnBeat(Beat beat, TableKnown own, TimeSpan now)
+    public bool OnHeartbeat(PeerHeartbeat heartbeat, TableKnown own, TimeSpan now)
     {
-        var (peer, table, ownTable) = (Find(beat.From), (beat.Objects, beat.Digest), (own.Objects, own.Digest));
+        var (peer, table, ownTable) = (Find(heartbeat.From), (heartbeat.Objects, heartbeat.Digest), (own.Objects, own.Digest));
         if (peer.Table != table || peer.OwnTable != ownTable)
         {
             (peer.Table, peer.OwnTable, peer.ChangedAt) = (table, ownTable, now);
@@ -131,9 +131,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         if (table == ownTable)
         {
             // The first heartbeats of a replica show an empty table, until its learner has read the journal.
-            peer.IsWanted &= beat.Objects == 0;
-            peer.IsCompared |= beat.Objects > 0;
-            _hasCompleteCopy |= beat.Objects > 0 && peer.HasCaughtUp;
+            peer.IsWanted &= heartbeat.Objects == 0;
+            peer.IsCompared |= heartbeat.Objects > 0;
+            _hasCompleteCopy |= heartbeat.Objects > 0 && peer.HasCaughtUp;
             peer.DiffersSince = null;
             return true;
         }

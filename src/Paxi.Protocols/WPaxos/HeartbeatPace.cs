@@ -2,7 +2,7 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Omits every second heartbeat while the cluster is idle and healthy. Heartbeats go from each replica to every other,
-/// so they are most of what an idle cluster does. See <see cref="BeatDeferred"/>.
+/// so they are most of what an idle cluster does. See <see cref="HeartbeatDeferred"/>.
 /// </summary>
 internal sealed class HeartbeatPace(WPaxosOptions options)
 {

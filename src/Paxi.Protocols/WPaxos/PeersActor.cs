@@ -10,7 +10,7 @@ namespace Paxi.Protocols.WPaxos;
 /// wrongly suspect a slow replica, which costs a steal but never affects safety.
 /// <para>
 /// Peers forward requests to a replica that sends heartbeats. A replica therefore sends <see cref="NoQuorum"/> instead,
-/// unless it hears a phase-2 quorum that also hears it, or <see cref="PartialBeat"/> if it misses some members.
+/// unless it hears a phase-2 quorum that also hears it, or <see cref="PartialHeartbeat"/> if it misses some members.
 /// </para>
 /// </summary>
 internal sealed class PeersActor : RoleActor
@@ -76,21 +76,21 @@ internal sealed class PeersActor : RoleActor
             case Tick:
                 OnTick();
                 break;
-            case Beat beat when Find(beat.From) is { } peer:
-                OnBeat(peer, beat, VoteSet.All(_peers.Length));
+            case PeerHeartbeat heartbeat when Find(heartbeat.From) is { } peer:
+                OnHeartbeat(peer, heartbeat, VoteSet.All(_peers.Length));
                 break;
-            case PartialBeat limited when Find(limited.Beat.From) is { } peer:
-                OnBeat(peer, limited.Beat, limited.Reached);
+            case PartialHeartbeat limited when Find(limited.PeerHeartbeat.From) is { } peer:
+                OnHeartbeat(peer, limited.PeerHeartbeat, limited.Reached);
                 break;
             case NoQuorum report when Find(report.From) is { } peer:
                 Hear(peer, VoteSet.Empty, report.HearsYou);
                 _gaps.OnHeard(peer.Id, isEqual: false, Now);
                 break;
-            case BeatDeferred deferred when Find(deferred.From) is { } peer:
+            case HeartbeatDeferred deferred when Find(deferred.From) is { } peer:
                 peer.Deferral = TimeSpan.FromMilliseconds(
                     Math.Min(deferred.Milliseconds, _options.ElectionTimeout.TotalMilliseconds));
                 break;
-            case Beat or PartialBeat or NoQuorum or BeatDeferred:
+            case PeerHeartbeat or PartialHeartbeat or NoQuorum or HeartbeatDeferred:
                 _refused++;
                 break;
             case TableKnown known:
@@ -194,7 +194,7 @@ internal sealed class PeersActor : RoleActor
 
         if (step == HeartbeatPace.Step.SendAndDeferNext)
         {
-            var deferred = new BeatDeferred(_context.Self, (uint)_options.HeartbeatInterval.TotalMilliseconds);
+            var deferred = new HeartbeatDeferred(_context.Self, (uint)_options.HeartbeatInterval.TotalMilliseconds);
             foreach (var peer in _peers.OfType<Peer>())
             {
                 _context.Links.Send(peer.Id, deferred);
@@ -230,10 +230,10 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    private void OnBeat(Peer peer, Beat beat, VoteSet reached)
+    private void OnHeartbeat(Peer peer, PeerHeartbeat heartbeat, VoteSet reached)
     {
         Hear(peer, reached, hearsUs: true);
-        var isEqual = _comparisons.OnBeat(beat, _ownTable, Now);
+        var isEqual = _comparisons.OnHeartbeat(heartbeat, _ownTable, Now);
         if (!isEqual)
         {
             _pace.OnActivity(Now);
@@ -317,8 +317,8 @@ internal sealed class PeersActor : RoleActor
         var served = groups.Count(group => group.Quorums.IsPhase2Quorum(reached));
         (_hearsQuorum, _reached) = (served == groups.Length, reached);
         var canVote = CanVote;
-        var beat = new Beat(_context.Self, _ownTable.Objects, _ownTable.Digest);
-        IWireMessage heartbeat = reached == VoteSet.All(_peers.Length) ? beat : new PartialBeat(beat, reached);
+        var full = new PeerHeartbeat(_context.Self, _ownTable.Objects, _ownTable.Digest);
+        IWireMessage heartbeat = reached == VoteSet.All(_peers.Length) ? full : new PartialHeartbeat(full, reached);
         foreach (var peer in _peers.OfType<Peer>())
         {
             // A silent peer may still hear this replica, and has no other way to learn that it is not heard.

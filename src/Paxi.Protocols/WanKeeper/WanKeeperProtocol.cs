@@ -25,7 +25,7 @@ internal sealed class WanKeeperProtocol : ZoneProtocol
     {
         Durable = [ZoneOptions.Fz],
         MayBeNothing = [ZoneOptions.Fz, "upper-zone", "policy", "ship-after"],
-        Drawn =
+        Sampled =
         [
             new(ZoneOptions.Fz, ["0", "1", "1"]),
             new("policy", ["consecutive", "consecutive", "immediate"]),

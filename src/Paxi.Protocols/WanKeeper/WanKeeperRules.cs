@@ -67,26 +67,26 @@ internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
         };
     }
 
-    public override Errand? NextStep(View view)
+    public override PendingStep? NextStep(View view)
     {
         var (key, here, broker, own) = view;
         if (broker.Zone == here && broker.Ballot > own.Ballot)
         {
             // The state may be a newer copy only if the zone has taken the token already. The step then has no effect.
-            return new Errand(here, new Step(Take, key, broker.Ballot) { State = broker.State });
+            return new PendingStep(here, new Step(Take, key, broker.Ballot) { State = broker.State });
         }
 
         return own.Custody switch
         {
-            Custody.Serving when broker.Ballot == own.Ballot && broker.IsMoving => new Errand(here, new Step(GiveUp, key, own.Ballot)),
+            Custody.Serving when broker.Ballot == own.Ballot && broker.IsMoving => new PendingStep(here, new Step(GiveUp, key, own.Ballot)),
             Custody.Serving when broker.Ballot == own.Ballot && broker.Version < own.Version =>
-                new Errand(Wide, new Step(Ship, key, own.Ballot) { Version = broker.Version, State = broker.State })
+                new PendingStep(Wide, new Step(Ship, key, own.Ballot) { Version = broker.Version, State = broker.State })
                 {
                     IsCopy = true,
                     Delay = shipAfter,
                 },
-            Custody.Suspended when broker.Ballot > own.Ballot => new Errand(here, new Step(Forget, key, own.Ballot)),
-            Custody.Suspended => new Errand(Wide, new Step(Return, key, own.Ballot) { State = own.State }),
+            Custody.Suspended when broker.Ballot > own.Ballot => new PendingStep(here, new Step(Forget, key, own.Ballot)),
+            Custody.Suspended => new PendingStep(Wide, new Step(Return, key, own.Ballot) { State = own.State }),
             _ => null,
         };
     }
@@ -95,10 +95,10 @@ internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
     public override int GroupFor(IReadOnlyList<View> views, int asked) =>
         views.All(view => (view.Here == asked && view.Local.Serves) || (view.Wide.Zone == asked && !view.Wide.IsMoving)) ? asked : Wide;
 
-    public override Errand? Fetch(View view, int group) =>
-        group != Wide || view.Wide.Serves || view.Wide.IsMoving ? null : new Errand(Wide, new Step(Recall, view.Object, view.Wide.Ballot));
+    public override PendingStep? Fetch(View view, int group) =>
+        group != Wide || view.Wide.Serves || view.Wide.IsMoving ? null : new PendingStep(Wide, new Step(Recall, view.Object, view.Wide.Ballot));
 
     public override bool HandsOver(int group) => group == Wide;
 
-    public override Errand? HandOver(View view, int zone) => new(Wide, new Step(Grant, view.Object, view.Wide.Ballot + 1) { Zone = zone });
+    public override PendingStep? HandOver(View view, int zone) => new(Wide, new Step(Grant, view.Object, view.Wide.Ballot + 1) { Zone = zone });
 }

@@ -29,7 +29,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
     {
         if (batch is CopyQuery query)
         {
-            tell(Copy(query.Errands));
+            tell(Copy(query.PendingSteps));
         }
         else if (batch is ExpiryQuery)
         {
@@ -133,22 +133,22 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
         return true;
     }
 
-    private Copied Copy(IReadOnlyList<Errand> errands)
+    private Copied Copy(IReadOnlyList<PendingStep> pendingSteps)
     {
-        var (filled, left, bytes) = (new List<Errand>(), new List<ObjectKey>(), 0);
-        foreach (var errand in errands)
+        var (filled, left, bytes) = (new List<PendingStep>(), new List<ObjectKey>(), 0);
+        foreach (var pendingStep in pendingSteps)
         {
-            var key = errand.Step.Object;
-            if (bytes >= Errands.MaxBytes)
+            var key = pendingStep.Step.Object;
+            if (bytes >= PendingSteps.MaxBytes)
             {
                 left.Add(key);
             }
-            else if (table[key] is { Serves: true } row && row.Ballot == errand.Step.Ballot)
+            else if (table[key] is { Serves: true } row && row.Ballot == pendingStep.Step.Ballot)
             {
-                var step = errand.Step with { Version = row.Version, State = table.StateOf(key) };
+                var step = pendingStep.Step with { Version = row.Version, State = table.StateOf(key) };
                 if (table.IsSmallEnoughToMove(key, step.State))
                 {
-                    filled.Add(errand with { Step = step, IsCopy = false });
+                    filled.Add(pendingStep with { Step = step, IsCopy = false });
                     bytes += step.SizeHint;
                 }
             }

@@ -42,7 +42,7 @@ internal sealed class Router(
     public WaitingCommands Waiting { get; } = new(options.Paxos.MaxWaiting);
 
     /// <summary>The moves that the policy has requested. The caller sends them, and clears the list.</summary>
-    public List<Errand> HandOvers { get; } = [];
+    public List<PendingStep> HandOvers { get; } = [];
 
     /// <param name="asked">The replica that received the request; null for commands that are routed again.</param>
     public void Route(Batch batch, ReadMode mode, ReplicaId? asked, byte hops, TimeSpan now)
@@ -209,12 +209,12 @@ internal sealed class Router(
             var policy = _policies.TryGet(view.Object, out var known) ? known : options.Policy();
             _policies.Put(view.Object, policy);
             if (policy.Hit(asked, now) && asked.Zone != view.Here && groups.GetValueOrDefault(asked.Zone)?.Leader is not null
-                && Waiting.NeededIn(view.Object) is null && _rules.HandOver(view, asked.Zone) is { } errand
-                && !(_handedOver.TryGet(view.Object, out var last) && last.Ballot == errand.Step.Ballot && now < last.Until))
+                && Waiting.NeededIn(view.Object) is null && _rules.HandOver(view, asked.Zone) is { } pendingStep
+                && !(_handedOver.TryGet(view.Object, out var last) && last.Ballot == pendingStep.Step.Ballot && now < last.Until))
             {
-                _handedOver.Put(view.Object, (errand.Step.Ballot, now + options.Paxos.RetransmitInterval));
+                _handedOver.Put(view.Object, (pendingStep.Step.Ballot, now + options.Paxos.RetransmitInterval));
                 _policies.Remove(view.Object);
-                HandOvers.Add(errand);
+                HandOvers.Add(pendingStep);
             }
         }
     }

@@ -49,7 +49,7 @@ internal sealed class ZoneGroup(ReplicaContext context, int zone, IActorRef acto
         var (piece, bytes) = (new List<Step>(), 0);
         foreach (var step in steps)
         {
-            if (bytes > 0 && bytes + step.SizeHint > Errands.MaxBytes)
+            if (bytes > 0 && bytes + step.SizeHint > PendingSteps.MaxBytes)
             {
                 Send(piece, isDetour);
                 (piece, bytes) = ([], 0);

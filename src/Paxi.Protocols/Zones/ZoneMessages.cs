@@ -12,7 +12,7 @@ namespace Paxi.Protocols.Zones;
 // the group's log. So a new leader knows every step, and each client command is ordered before or after it.
 //
 // The rows are the only record of a move. The owners role (ZoneOwnersActor) passes an object's two rows, its "view", to
-// the protocol's rules, which return the next step as an "errand". It resends that step until the rows change. A step
+// the protocol's rules, which return the next step. It resends that step until the rows change. A step
 // names the ballot that it expects, so a duplicate, a delayed step or one from a lagging replica has no effect.
 //
 //   Gateway     Owners                        Group (leader, acceptor, learner)
@@ -78,12 +78,12 @@ internal sealed record TooLarge(ObjectKey Object, int Bytes) : INoSerializationV
 /// <summary>Learner → owners: the answer to <see cref="CopyQuery"/>.</summary>
 /// <param name="Filled">The requested steps, with the current states of their objects.</param>
 /// <param name="Left">Objects that did not fit.</param>
-internal sealed record Copied(IReadOnlyList<Errand> Filled, IReadOnlyList<ObjectKey> Left) : INoSerializationVerificationNeeded;
+internal sealed record Copied(IReadOnlyList<PendingStep> Filled, IReadOnlyList<ObjectKey> Left) : INoSerializationVerificationNeeded;
 
 /// <summary>An internal read that requests copies of objects that the group keeps serving.</summary>
-internal sealed class CopyQuery(IReadOnlyList<Errand> errands) : Batch(0, default)
+internal sealed class CopyQuery(IReadOnlyList<PendingStep> pendingSteps) : Batch(0, default)
 {
-    public IReadOnlyList<Errand> Errands => errands;
+    public IReadOnlyList<PendingStep> PendingSteps => pendingSteps;
 }
 
 /// <summary>An internal read that is answered with <see cref="ExpiryDue"/> if results wait to expire.</summary>

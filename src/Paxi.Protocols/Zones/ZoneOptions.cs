@@ -57,8 +57,8 @@ internal sealed record ZoneOptions(ZoneRules Rules, Func<IStealPolicy>? Policy, 
     public IEnumerable<(int Zone, GroupPlan Plan)> Groups(ReplicaContext context)
     {
         ImmutableArray<ReplicaId> all = [.. context.Members.OrderBy(member => member.Zone != LeadingZone)];
-        var deference = context.Self.Zone == LeadingZone ? TimeSpan.Zero : 1.5 * Paxos.ElectionTimeout;
-        yield return (ZoneRules.Wide, new GroupPlan(0, Rules.WideName, all, context.Quorums) { Deference = deference });
+        var extraDelay = context.Self.Zone == LeadingZone ? TimeSpan.Zero : 1.5 * Paxos.ElectionTimeout;
+        yield return (ZoneRules.Wide, new GroupPlan(0, Rules.WideName, all, context.Quorums) { ExtraElectionDelay = extraDelay });
         foreach (var (index, zone) in ZonesOf(context.Members).Index())
         {
             var replicas = context.Members.RemoveAll(member => member.Zone != zone);

@@ -33,7 +33,7 @@ internal sealed class ZoneOwnersActor : RoleActor
     private readonly SortedDictionary<int, ZoneGroup> _groups = [];
     private readonly Views _views;
     private readonly Router _router;
-    private readonly Errands _errands;
+    private readonly PendingSteps _pendingSteps;
     private readonly RoleCounter _refused;
     private readonly Recent<ObjectKey, bool> _reportedTooLarge = new();
     private readonly GroupHandovers _handovers = new();
@@ -50,7 +50,7 @@ internal sealed class ZoneOwnersActor : RoleActor
         (_context, _options) = (context, options);
         _views = new Views(context.Self.Zone, options.Rules);
         _router = new Router(context, options, _views, _groups, Review);
-        _errands = new Errands(2 * options.Paxos.RetransmitInterval);
+        _pendingSteps = new PendingSteps(2 * options.Paxos.RetransmitInterval);
         _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
         if (options.Rules.HasCopies)
         {
@@ -115,7 +115,7 @@ internal sealed class ZoneOwnersActor : RoleActor
                 _groups[steps.Group].Propose(steps);
                 break;
             case Copied copied:
-                _errands.Take(copied, Now);
+                _pendingSteps.Take(copied, Now);
                 Send(copied.Filled);
                 break;
             case Wake:
@@ -266,13 +266,13 @@ internal sealed class ZoneOwnersActor : RoleActor
 
         if (news.Leader is not null && Own.IsLedHere)
         {
-            _errands.RetryNow(group == Own ? null : group.Zone, Now);
+            _pendingSteps.RetryNow(group == Own ? null : group.Zone, Now);
         }
     }
 
     private void OnTooLarge(TooLarge large)
     {
-        _errands.Take(large);
+        _pendingSteps.Take(large);
         if (!_reportedTooLarge.TryGet(large.Object, out _))
         {
             _reportedTooLarge.Put(large.Object, true);
@@ -287,30 +287,30 @@ internal sealed class ZoneOwnersActor : RoleActor
         var view = _views[key];
         if (_router.Waiting.NeededIn(key) is { } group && _options.Rules.Fetch(view, group) is { } fetch)
         {
-            _errands.Set(key, fetch, Now);
+            _pendingSteps.Set(key, fetch, Now);
             return;
         }
 
         var wait = Own.IsLedHere ? TimeSpan.Zero : TimeoutsUntilFollowersHelp * _options.Paxos.ElectionTimeout;
-        _errands.Set(key, _options.Rules.NextStep(view), Now + wait);
+        _pendingSteps.Set(key, _options.Rules.NextStep(view), Now + wait);
     }
 
     private void SendWhatIsDue()
     {
         var now = Now;
-        if (_errands.Next <= now || _router.HandOvers.Count > 0)
+        if (_pendingSteps.Next <= now || _router.HandOvers.Count > 0)
         {
-            Send([.. _errands.TakeDue(now), .. _router.HandOvers]);
+            Send([.. _pendingSteps.TakeDue(now), .. _router.HandOvers]);
             _router.HandOvers.Clear();
         }
 
-        WakeAt(_errands.Next, now);
+        WakeAt(_pendingSteps.Next, now);
         WakeAt(_router.Waiting.First?.Until, now);
     }
 
-    private void Send(IReadOnlyList<Errand> errands)
+    private void Send(IReadOnlyList<PendingStep> pendingSteps)
     {
-        foreach (var alike in errands.GroupBy(static errand => (errand.Group, errand.IsCopy, errand.IsDetour)))
+        foreach (var alike in pendingSteps.GroupBy(static pendingStep => (pendingStep.Group, pendingStep.IsCopy, pendingStep.IsDetour)))
         {
             if (alike.Key.IsCopy)
             {
@@ -318,7 +318,7 @@ internal sealed class ZoneOwnersActor : RoleActor
             }
             else
             {
-                _groups[alike.Key.Group].Propose(alike.Select(static errand => errand.Step), alike.Key.IsDetour);
+                _groups[alike.Key.Group].Propose(alike.Select(static pendingStep => pendingStep.Step), alike.Key.IsDetour);
             }
         }
     }
@@ -355,7 +355,7 @@ internal sealed class ZoneOwnersActor : RoleActor
                 ? _views.Counts.Values.Sum()
                 : _views.Counts.GetValueOrDefault(Own.Zone)),
             ("waiting", _router.Waiting.Count),
-            ("steps_due", _errands.Count),
+            ("steps_due", _pendingSteps.Count),
             ("refused", _refused));
     }
 

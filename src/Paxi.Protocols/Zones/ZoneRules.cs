@@ -56,7 +56,7 @@ internal readonly record struct View(ObjectKey Object, int Here, Row Wide, Row L
 }
 
 /// <summary>A step to send, and the group that must log it.</summary>
-internal sealed record Errand(int Group, Step Step)
+internal sealed record PendingStep(int Group, Step Step)
 {
     /// <summary>How long to wait before the step is first sent.</summary>
     public TimeSpan Delay { get; init; }
@@ -68,7 +68,7 @@ internal sealed record Errand(int Group, Step Step)
     public bool IsDetour { get; init; }
 
     /// <summary>A fallback that is sent instead when the step has been pending for that long.</summary>
-    public (TimeSpan After, Errand Errand)? Instead { get; init; }
+    public (TimeSpan After, PendingStep PendingStep)? Instead { get; init; }
 }
 
 /// <summary>A protocol that moves objects, as pure functions of rows. A group's ID is its zone number.</summary>
@@ -87,20 +87,20 @@ internal abstract class ZoneRules
     public abstract Row Apply(Row row, Step step);
 
     /// <summary>The next step that this replica's zone must send for the object; null if there is none.</summary>
-    public abstract Errand? NextStep(View view);
+    public abstract PendingStep? NextStep(View view);
 
     /// <summary>The group that is to serve a command on these objects.</summary>
     /// <param name="asked">The zone that the client asked.</param>
     public abstract int GroupFor(IReadOnlyList<View> views, int asked);
 
     /// <summary>The step that brings an object to a group where a command waits; null if it is on its way.</summary>
-    public abstract Errand? Fetch(View view, int group);
+    public abstract PendingStep? Fetch(View view, int group);
 
     /// <summary>Whether the steal policy may move the objects that this group serves.</summary>
     public abstract bool HandsOver(int group);
 
     /// <summary>The step that moves an object to the zone that the policy chose; null if it cannot move.</summary>
-    public abstract Errand? HandOver(View view, int zone);
+    public abstract PendingStep? HandOver(View view, int zone);
 
     /// <summary>The row of an object that the group has never heard of.</summary>
     public Row FirstRow(int group) => group == Wide && HasCopies ? Served : Row.Unknown;

@@ -30,4 +30,4 @@ internal sealed record FlakyFault(ReplicaId To, double Probability, TimeSpan For
 internal sealed record InjectFault(Fault Fault) : IAdminMessage;
 
 /// <summary>Confirms that the fault is in effect.</summary>
-internal sealed record FaultInjected(Fault Fault) : IColdMessage;
+internal sealed record FaultInjected(Fault Fault) : IControlMessage;

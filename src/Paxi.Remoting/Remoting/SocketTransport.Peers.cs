@@ -90,7 +90,7 @@ public sealed partial class SocketTransport
             return false;
         }
 
-        if (OwnMachine.Has(admitted.Host, _address!.Host))
+        if (LocalMachine.Has(admitted.Host, _address!.Host))
         {
             return false;
         }
@@ -155,8 +155,8 @@ public sealed partial class SocketTransport
         return new ClientConnection(connection, filter, alias, admitted.Handshake.Origin)
         {
             Notice = InboundAuthenticator.IsFromReplica(admitted.Frame.Memory, _address!)
-                && !admitted.Caller.May(Rights.Replicate)
-                ? filter.Refusal(Rights.Replicate)
+                && !admitted.Caller.May(Permissions.Replicate)
+                ? filter.Refusal(Permissions.Replicate)
                 : null,
         };
 
@@ -294,7 +294,7 @@ public sealed partial class SocketTransport
                     Cluster = probe is null
                         ? new ClusterGate(System, remote, isDialled: true, ProbeAsync, _warnings)
                         {
-                            IsTrusted = caller.May(Rights.Replicate),
+                            IsTrusted = caller.May(Permissions.Replicate),
                             PeerIp = ((IPEndPoint)socket.RemoteEndPoint!).Address,
                             AccessCheck = CheckOf(remote),
                             AcceptsAnyName = IsChannel(remote),
@@ -303,13 +303,13 @@ public sealed partial class SocketTransport
                 });
 
             // A replica that is trusted for its address has no credential to revoke.
-            if (caller is not { Name: Caller.AnonymousName, Rights: Rights.All })
+            if (caller is not { Name: Caller.AnonymousName, Permissions: Permissions.All })
             {
                 CloseWhenChanged(connection, Credential.Of(null, certificate), caller);
             }
 
             probe?.Use(connection, token);
-            return !caller.May(Rights.Replicate)
+            return !caller.May(Permissions.Replicate)
                 ? new ClientConnection(
                     connection, new ClientFilter(System, _access, caller, peer, tls?.RemoteCertificate), remote, remote)
                 : token is null ? connection

@@ -103,14 +103,14 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
     private string? WhyLockedOut(AccessRules rules)
     {
         var token = FixedToken ?? rules.OwnToken;
-        if (token is not null && rules.Identify(token, null)?.May(Rights.Replicate) != true)
+        if (token is not null && rules.Identify(token, null)?.May(Permissions.Replicate) != true)
         {
             return "this replica's own token would lose the permission replicate; change that token first";
         }
 
         // A peer that dials sees only the certificate, which must not belong to another user even with a token.
         var holder = rules.Identify(null, OwnCertificate())!;
-        return holder.May(Rights.Replicate) || (token is not null && holder.Name == Caller.AnonymousName) ? null
+        return holder.May(Permissions.Replicate) || (token is not null && holder.Name == Caller.AnonymousName) ? null
             : "this replica's own certificate or token would lose the permission replicate; check the user of the "
                 + "replicas, and keep the old name until the certificate is replaced";
     }

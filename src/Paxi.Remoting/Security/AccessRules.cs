@@ -23,15 +23,15 @@ internal sealed class AccessRules
 
     private readonly ImmutableArray<AccessUser> _users;
 
-    internal AccessRules(ImmutableArray<AccessUser> users, Rights anonymous, string? ownToken)
+    internal AccessRules(ImmutableArray<AccessUser> users, Permissions anonymous, string? ownToken)
     {
         _users = users;
-        Anonymous = new Caller(Caller.AnonymousName, users.IsEmpty ? Rights.All : anonymous);
+        Anonymous = new Caller(Caller.AnonymousName, users.IsEmpty ? Permissions.All : anonymous);
         OwnToken = ownToken;
     }
 
     /// <summary>No access control: every caller has all permissions, and this process has no token.</summary>
-    public static AccessRules Off { get; } = new([], Rights.All, null);
+    public static AccessRules Off { get; } = new([], Permissions.All, null);
 
     /// <summary>Whether any users are defined. If not, <see cref="OpenAccess"/> applies.</summary>
     public bool IsOn => !_users.IsEmpty;
@@ -63,7 +63,7 @@ internal sealed class AccessRules
     internal IEnumerable<string> CertificateOrder =>
         _users.Where(static user => !user.Certificates.IsEmpty).Select(static user => user.Caller.Name);
 
-    internal bool AdmitsReplicas => _users.Any(static user => user.Caller.May(Rights.Replicate));
+    internal bool AdmitsReplicas => _users.Any(static user => user.Caller.May(Permissions.Replicate));
 
     /// <summary>
     /// Reads the rules from a section <c>paxi</c>, the files that it names, and <see cref="TokenVariable"/>.
@@ -118,7 +118,7 @@ internal sealed class AccessRules
     /// </summary>
     internal ulong SecretHash() => BinaryPrimitives.ReadUInt64LittleEndian(Digest(string.Join('\n', _users
         .Select(static user => user.Describe()).Order(StringComparer.Ordinal)
-        .Append($"{Anonymous.Rights} {OpensMemberList} {string.Join(',', CertificateOrder)}"))));
+        .Append($"{Anonymous.Permissions} {OpensMemberList} {string.Join(',', CertificateOrder)}"))));
 
     /// <summary>Unlike the password, this is unique to the user and fits into a header.</summary>
     internal static string TokenOfPassword(string name, string password) =>
@@ -160,7 +160,7 @@ internal sealed record AccessUser(
 {
     /// <summary>The same text for equivalent entries.</summary>
     public string Describe() => string.Join(
-        ';', Caller.Name, Caller.Rights.ToString(), Sorted(Digests.Select(Convert.ToHexString)),
+        ';', Caller.Name, Caller.Permissions.ToString(), Sorted(Digests.Select(Convert.ToHexString)),
         Sorted(Certificates.Select(static name => name.ToUpperInvariant())),
         Bounds(Caller.Keys.Readable), Bounds(Caller.Keys.Writable));
 

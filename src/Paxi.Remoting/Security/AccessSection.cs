@@ -26,15 +26,15 @@ internal sealed partial class AccessSection(Config section, string source, Func<
     private static readonly string[] UserKeys =
         ["token", "token-sha256", "token-file", "password-file", "certificate", "may", "keys"];
 
-    private static readonly Dictionary<string, Rights> Words = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, Permissions> Words = new(StringComparer.Ordinal)
     {
-        ["read"] = Rights.Read,
-        ["write"] = Rights.Write,
-        ["members"] = Rights.Members,
-        ["faults"] = Rights.Faults,
-        ["replicate"] = Rights.All,
-        ["compact"] = Rights.Compact,
-        ["monitor"] = Rights.Monitor,
+        ["read"] = Permissions.Read,
+        ["write"] = Permissions.Write,
+        ["members"] = Permissions.Members,
+        ["faults"] = Permissions.Faults,
+        ["replicate"] = Permissions.All,
+        ["compact"] = Permissions.Compact,
+        ["monitor"] = Permissions.Monitor,
     };
 
     private static readonly string TokenForm =
@@ -73,9 +73,9 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             AddRulesFrom(rulesFile, access);
         }
 
-        var anonymous = RightsOf(Root, access, "anonymous");
+        var anonymous = PermissionsOf(Root, access, "anonymous");
         var named = Entries($"{Root}.users", access.GetValueOrDefault("users"), null);
-        if (named.Count == 0 && anonymous != Rights.None && (anonymous | Rights.Monitor) != OpenAccess.OfOtherMachines)
+        if (named.Count == 0 && anonymous != Permissions.None && (anonymous | Permissions.Monitor) != OpenAccess.OfOtherMachines)
         {
             // Replicas would be anonymous callers too, so no other list could be enforced.
             throw Wrong(
@@ -94,7 +94,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         var own = OwnToken(access, tokenFile, variable);
         return new AccessRules(users, anonymous, own.Token)
         {
-            StatesAnonymous = anonymous != Rights.None,
+            StatesAnonymous = anonymous != Permissions.None,
             OwnTokenFile = own.File is { } file && !Pipes.ContainsKey(file) ? Path.GetFullPath(file) : null,
             ReadAgain = () => new AccessSection(readSection?.Invoke() ?? section, source, readSection)
             {
@@ -114,7 +114,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
     private void AddRulesFrom(string path, Dictionary<string, HoconValue> access)
     {
         // Otherwise a user who is removed from the file could remain valid.
-        if (HasUsers() || RightsOf(Root, access, "anonymous") != Rights.None)
+        if (HasUsers() || PermissionsOf(Root, access, "anonymous") != Permissions.None)
         {
             throw Wrong($"{Root}.rules-file is set, so move users and anonymous into that file");
         }
@@ -169,7 +169,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         return file.Lines;
     }
 
-    private AccessUser User(string name, HoconValue value, Rights anonymous)
+    private AccessUser User(string name, HoconValue value, Permissions anonymous)
     {
         if (!IsName(name))
         {
@@ -205,8 +205,8 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             .. hashes.Select(static hex => Convert.FromHexString(hex)),
             .. tokens.Select(token => AccessRules.Digest(Token($"{path}.token", token, where))),
         ];
-        var rights = RightsOf(path, user, "may");
-        var caller = new Caller(name, rights | anonymous) { Keys = GrantsOf(path, user, rights) };
+        var permissions = PermissionsOf(path, user, "may");
+        var caller = new Caller(name, permissions | anonymous) { Keys = GrantsOf(path, user, permissions) };
         var made = new AccessUser(caller, digests, certificates, null);
         try
         {
@@ -229,7 +229,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             : throw Wrong($"{path}.{key}: a list can have two entries, the old one and the new one");
     }
 
-    private KeyGrants GrantsOf(string path, Dictionary<string, HoconValue> user, Rights onAllKeys)
+    private KeyGrants GrantsOf(string path, Dictionary<string, HoconValue> user, Permissions onAllKeys)
     {
         try
         {
@@ -307,13 +307,13 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             : throw Wrong($"{path}.{key}: it must be a string or a list of strings");
     }
 
-    private Rights RightsOf(string path, Dictionary<string, HoconValue> entries, string key) =>
-        List(path, entries, key).Aggregate(Rights.None, (rights, word) => Words.GetValueOrDefault(word) switch
+    private Permissions PermissionsOf(string path, Dictionary<string, HoconValue> entries, string key) =>
+        List(path, entries, key).Aggregate(Permissions.None, (permissions, word) => Words.GetValueOrDefault(word) switch
         {
-            Rights.None => throw Wrong($"{path}.{key}: it must be a list of {string.Join(", ", Words.Keys)}"),
-            Rights.Compact when !entries.ContainsKey("keys") =>
+            Permissions.None => throw Wrong($"{path}.{key}: it must be a list of {string.Join(", ", Words.Keys)}"),
+            Permissions.Compact when !entries.ContainsKey("keys") =>
                 throw Wrong($"{path}.{key}: compact is for a user with the setting keys; write includes it"),
-            var right => rights | right,
+            var right => permissions | right,
         });
 
     private ConfigurationException Wrong(string message) => new($"{message} ({source})");

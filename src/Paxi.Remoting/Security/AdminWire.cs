@@ -75,14 +75,14 @@ internal static class AdminWire
 
     /// <summary>The permission of the equivalent REST route. None means that any permission is enough.</summary>
     /// <returns>Null for an unknown operation.</returns>
-    public static Rights? RightsFor(AdminOperation operation) => operation switch
+    public static Permissions? PermissionsFor(AdminOperation operation) => operation switch
     {
-        AdminOperation.ReadEpoch or AdminOperation.ReadLoss => Rights.None,
-        AdminOperation.ReadOwner => Rights.Read,
-        AdminOperation.ReadStatus => Rights.Monitor,
-        AdminOperation.ListKeys or AdminOperation.ReadRangeSnapshot or AdminOperation.Backup => Rights.Read,
-        AdminOperation.RaiseFloors => Rights.Members,
-        _ => IsRestricted(operation) ? Rights.Members : null,
+        AdminOperation.ReadEpoch or AdminOperation.ReadLoss => Permissions.None,
+        AdminOperation.ReadOwner => Permissions.Read,
+        AdminOperation.ReadStatus => Permissions.Monitor,
+        AdminOperation.ListKeys or AdminOperation.ReadRangeSnapshot or AdminOperation.Backup => Permissions.Read,
+        AdminOperation.RaiseFloors => Permissions.Members,
+        _ => IsRestricted(operation) ? Permissions.Members : null,
     };
 
     /// <summary>The keys of a valid request for a range or an owner; otherwise null.</summary>

@@ -2,10 +2,10 @@ namespace Paxi.Actors.Security;
 
 /// <summary>The identity and permissions of a caller. <see cref="RefusalText"/> has the error messages.</summary>
 /// <param name="Name">A user of <c>paxi.access.users</c>, or <see cref="AnonymousName"/>; never a secret.</param>
-/// <param name="Rights">
+/// <param name="Permissions">
 /// The caller's own permissions, and those that every caller has. Permissions for only some keys are not included.
 /// </param>
-internal sealed record Caller(string Name, Rights Rights)
+internal sealed record Caller(string Name, Permissions Permissions)
 {
     /// <summary>The name of a caller that presents neither a token nor a user's certificate.</summary>
     public const string AnonymousName = "anonymous";
@@ -16,16 +16,16 @@ internal sealed record Caller(string Name, Rights Rights)
     /// <summary>Replaces the usual advice in the refusal of an anonymous caller.</summary>
     internal string? Advice { get; init; }
 
-    internal bool HasKeyGrants => Keys.OnAnyKey != Rights.None;
+    internal bool HasKeyGrants => Keys.OnAnyKey != Permissions.None;
 
-    /// <summary><see cref="Rights"/>, and the permissions that the caller has for at least one key.</summary>
-    internal Rights RightsOnAnyKey => Rights.With(Keys.OnAnyKey);
+    /// <summary><see cref="Permissions"/>, and the permissions that the caller has for at least one key.</summary>
+    internal Permissions PermissionsOnAnyKey => Permissions.With(Keys.OnAnyKey);
 
     /// <summary>Whether the caller has all of these permissions.</summary>
-    public bool May(Rights needed)
+    public bool May(Permissions needed)
     {
         // Whoever may read keys may also read the status.
-        var held = Rights.HasFlag(Rights.Read) ? Rights.With(Rights.Monitor) : Rights;
+        var held = Permissions.HasFlag(Permissions.Read) ? Permissions.With(Permissions.Monitor) : Permissions;
         return held.HasFlag(needed);
     }
 
@@ -44,17 +44,17 @@ internal sealed record Caller(string Name, Rights Rights)
         }
 
         // A replica may do everything.
-        if (May(Rights.Replicate))
+        if (May(Permissions.Replicate))
         {
             return true;
         }
 
-        return May(other.Rights) && MayReadKeysOf(other) && MayWriteKeysOf(other);
+        return May(other.Permissions) && MayReadKeysOf(other) && MayWriteKeysOf(other);
     }
 
     private bool MayReadKeysOf(Caller other) =>
-        May(Rights.Read) || other.Keys.Readable.Ranges.All(Keys.Readable.Covers);
+        May(Permissions.Read) || other.Keys.Readable.Ranges.All(Keys.Readable.Covers);
 
     private bool MayWriteKeysOf(Caller other) =>
-        May(Rights.Write) || other.Keys.Writable.Ranges.All(Keys.Writable.Covers);
+        May(Permissions.Write) || other.Keys.Writable.Ranges.All(Keys.Writable.Covers);
 }

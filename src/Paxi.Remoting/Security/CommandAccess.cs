@@ -5,11 +5,11 @@ namespace Paxi.Actors.Security;
 
 /// <summary>The permissions that a caller lacks.</summary>
 /// <param name="Range">The keys for which it lacks them; null if they do not depend on keys.</param>
-internal readonly record struct Denial(Rights Missing, KeyRange? Range = null)
+internal readonly record struct Denial(Permissions Missing, KeyRange? Range = null)
 {
     /// <summary>Names the weakest of several permissions of which any one would suffice.</summary>
-    public static Denial OfAny(Rights anyOf) =>
-        new(anyOf == (Rights.Read | Rights.Monitor) ? Rights.Monitor : (Rights)((int)anyOf & -(int)anyOf));
+    public static Denial OfAny(Permissions anyOf) =>
+        new(anyOf == (Permissions.Read | Permissions.Monitor) ? Permissions.Monitor : (Permissions)((int)anyOf & -(int)anyOf));
 }
 
 /// <summary>
@@ -22,21 +22,21 @@ internal readonly record struct Denial(Rights Missing, KeyRange? Range = null)
 /// </param>
 internal readonly struct CommandAccess(Caller caller, bool isClientPort = false)
 {
-    private const Rights Both = Rights.Read | Rights.Write;
+    private const Permissions Both = Permissions.Read | Permissions.Write;
 
     /// <summary>Returns null if the command is allowed. Only replicas may send a command that is not listed.</summary>
     public Denial? Check(Command command) =>
-        isClientPort && ClientProbes.Contains(command) ? OnAnyKey(Rights.Read) : CheckKeys(command);
+        isClientPort && ClientProbes.Contains(command) ? OnAnyKey(Permissions.Read) : CheckKeys(command);
 
     /// <summary>The same without the exception for probes, which does not apply inside a transaction.</summary>
     public Denial? CheckKeys(Command command) => command switch
     {
-        Get or GetHistory or GetSiblings => On(KeyOf(command), Rights.Read),
+        Get or GetHistory or GetSiblings => On(KeyOf(command), Permissions.Read),
         Set or Delete or SetAfter or DeleteAfter => On(KeyOf(command), ToWrite()),
         CompareAndSet => On(KeyOf(command), Both),
         Transact transaction => CheckAll(transaction.Commands),
-        Scan scan => On(scan.Range, Rights.Read),
-        ScanKeys scan => On(scan.Range, Rights.Read),
+        Scan scan => On(scan.Range, Permissions.Read),
+        ScanKeys scan => On(scan.Range, Permissions.Read),
         Put put => On(KeyRange.Of(put.Key), ToWrite(put.WantsPrevious)),
         DeleteRange delete => On(delete.Range, ToWrite(delete.WantsPrevious)),
         Conditional conditional => ReadAll(conditional.When.Select(static condition => condition.Range))
@@ -45,14 +45,14 @@ internal readonly struct CommandAccess(Caller caller, bool isClientPort = false)
 
         // The store checks the keys of the lease against ScopeOf.
         GrantLease or RenewLeases or RevokeLease => OnAnyKey(ToWrite()),
-        GetLease or GetStoreStatus or GetRetention or BeginRevisions => OnAnyKey(Rights.Read),
+        GetLease or GetStoreStatus or GetRetention or BeginRevisions => OnAnyKey(Permissions.Read),
 
         // Whoever knows the ID of a lease can use it until it has its first key.
-        ListLeases => On(KeyRange.All, Rights.Read),
-        Compact when caller.HasKeyGrants && !caller.May(Rights.Write) => Lacking(Rights.Compact, caller.Rights),
-        Compact => Lacking(Rights.Write, caller.Rights),
-        SetRetention or BumpRevision or RestoreEntries => Lacking(Both | Rights.Members, caller.Rights),
-        _ => Lacking(Rights.Replicate, caller.Rights),
+        ListLeases => On(KeyRange.All, Permissions.Read),
+        Compact when caller.HasKeyGrants && !caller.May(Permissions.Write) => Lacking(Permissions.Compact, caller.Permissions),
+        Compact => Lacking(Permissions.Write, caller.Permissions),
+        SetRetention or BumpRevision or RestoreEntries => Lacking(Both | Permissions.Members, caller.Permissions),
+        _ => Lacking(Permissions.Replicate, caller.Permissions),
     };
 
     /// <summary>
@@ -62,23 +62,23 @@ internal readonly struct CommandAccess(Caller caller, bool isClientPort = false)
     public RangeSet? ScopeOf(Command command) =>
         !caller.HasKeyGrants || command is not StoreCommand store || !LeaseScope.AppliesTo(store) ? null
         : command is not GetLease ? WriteScope
-        : caller.May(Rights.Read) ? null
+        : caller.May(Permissions.Read) ? null
         : caller.Keys.Readable;
 
     /// <summary>The scope of the commands that change a lease or attach a key to it.</summary>
-    public RangeSet? WriteScope => caller.May(Rights.Write) ? null : caller.Keys.Writable;
+    public RangeSet? WriteScope => caller.May(Permissions.Write) ? null : caller.Keys.Writable;
 
     private static KeyRange KeyOf(Command command) => KeyRange.Of(((KeyCommand)command).Key);
 
-    private static Denial? Lacking(Rights needed, Rights held, KeyRange? range = null) =>
-        (needed & ~held) is not Rights.None and var missing ? new Denial(missing, range) : null;
+    private static Denial? Lacking(Permissions needed, Permissions held, KeyRange? range = null) =>
+        (needed & ~held) is not Permissions.None and var missing ? new Denial(missing, range) : null;
 
-    private Rights ToWrite(bool wantsPrevious = false) => wantsPrevious || isClientPort ? Both : Rights.Write;
+    private Permissions ToWrite(bool wantsPrevious = false) => wantsPrevious || isClientPort ? Both : Permissions.Write;
 
-    private Denial? On(KeyRange range, Rights needed) =>
-        caller.May(needed) ? null : Lacking(needed, caller.Rights | caller.Keys.On(range), range);
+    private Denial? On(KeyRange range, Permissions needed) =>
+        caller.May(needed) ? null : Lacking(needed, caller.Permissions | caller.Keys.On(range), range);
 
-    private Denial? OnAnyKey(Rights needed) => Lacking(needed, caller.RightsOnAnyKey);
+    private Denial? OnAnyKey(Permissions needed) => Lacking(needed, caller.PermissionsOnAnyKey);
 
     private Denial? ReadAll(IEnumerable<KeyRange> ranges) => CheckAll(ranges.Select(static range => new Scan(range)));
 

@@ -15,7 +15,7 @@ internal static class KeyGrantsSetting
 
     /// <param name="onAllKeys">The user's setting <c>may</c>.</param>
     /// <exception cref="FormatException">The setting is invalid. The message quotes no value.</exception>
-    public static KeyGrants Read(HoconValue value, Rights onAllKeys)
+    public static KeyGrants Read(HoconValue value, Permissions onAllKeys)
     {
         List<KeyGrant> grants = HoconValues.ItemsOf(value) is [_, ..] items
             ? [.. items.Select((item, index) => ReadEntry(item, index + 1, onAllKeys))]
@@ -39,7 +39,7 @@ internal static class KeyGrantsSetting
         // Akka's parser reads this string as a missing value.
         return bounds.Contains("\"null\"", StringComparison.Ordinal)
             ? null
-            : $"{{ {bounds}, may = [{grant.Rights.ToString().ToLowerInvariant()}] }}";
+            : $"{{ {bounds}, may = [{grant.Permissions.ToString().ToLowerInvariant()}] }}";
     }
 
     /// <summary>A HOCON string that consists of visible ASCII characters.</summary>
@@ -48,7 +48,7 @@ internal static class KeyGrantsSetting
             ? next.ToString()
             : string.Create(CultureInfo.InvariantCulture, $"\\u{(int)next:X4}"))) + '"';
 
-    private static KeyGrant ReadEntry(HoconValue item, int number, Rights onAllKeys)
+    private static KeyGrant ReadEntry(HoconValue item, int number, Permissions onAllKeys)
     {
         var fields = item.GetObject()?.Items ?? throw Invalid("is not an object");
         var range = fields.Keys.Order(StringComparer.Ordinal).ToArray() switch
@@ -62,17 +62,17 @@ internal static class KeyGrantsSetting
                 : throw Invalid("has no keys, because 'to' is not greater than 'from'"),
             _ => throw Invalid("must have 'may', and either 'prefix', 'key', or 'from' with an optional 'to'"),
         };
-        var rights = (HoconValues.ItemsOf(fields["may"]) ?? [fields["may"]])
-            .Aggregate(Rights.None, (all, word) => all | word.GetString()?.Trim() switch
+        var permissions = (HoconValues.ItemsOf(fields["may"]) ?? [fields["may"]])
+            .Aggregate(Permissions.None, (all, word) => all | word.GetString()?.Trim() switch
             {
-                "read" => Rights.Read,
-                "write" => Rights.Write,
+                "read" => Permissions.Read,
+                "write" => Permissions.Write,
                 _ => throw Invalid("can grant only read and write"),
             });
-        return rights == Rights.None ? throw Invalid("grants nothing")
-            : onAllKeys.HasFlag(rights) ? throw new FormatException($"entry {number} limits nothing, because the "
+        return permissions == Permissions.None ? throw Invalid("grants nothing")
+            : onAllKeys.HasFlag(permissions) ? throw new FormatException($"entry {number} limits nothing, because the "
                 + "user's own 'may' grants the same for all keys; remove the permission there")
-            : new KeyGrant(range, rights);
+            : new KeyGrant(range, permissions);
 
         string Bound(string name) => HoconValues.ExactString(fields[name]) switch
         {

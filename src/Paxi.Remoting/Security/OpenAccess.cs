@@ -20,13 +20,13 @@ internal static class OpenAccess
         + "run the command there, or define users in paxi.access (docs/operations/security.md)";
 
     /// <summary>The permissions of a caller on another machine.</summary>
-    public const Rights OfOtherMachines = Rights.Read | Rights.Write | Rights.Monitor;
+    public const Permissions OfOtherMachines = Permissions.Read | Permissions.Write | Permissions.Monitor;
 
     /// <summary>A client on another machine.</summary>
     public static Caller RemoteCaller { get; } = new(Caller.AnonymousName, OfOtherMachines) { Advice = Refusal };
 
     /// <summary>Whether a request is accepted only from the replica's own machine.</summary>
     /// <param name="anyOf">The permissions of which the request needs one.</param>
-    public static bool IsLocalOnly(this AccessRules rules, Rights anyOf) =>
-        !rules.IsOn && anyOf != Rights.None && (anyOf & OfOtherMachines) == Rights.None;
+    public static bool IsLocalOnly(this AccessRules rules, Permissions anyOf) =>
+        !rules.IsOn && anyOf != Permissions.None && (anyOf & OfOtherMachines) == Permissions.None;
 }

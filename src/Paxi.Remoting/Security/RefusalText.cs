@@ -9,9 +9,9 @@ internal static class RefusalText
 
     /// <summary>The message for a request that needs these permissions.</summary>
     /// <param name="subject">The subject of the valid certificate that the caller presented, or null.</param>
-    public static string Refusal(this Caller caller, Rights needed, string? subject)
+    public static string Refusal(this Caller caller, Permissions needed, string? subject)
     {
-        var missing = needed.Without(caller.Rights);
+        var missing = needed.Without(caller.Permissions);
         var problem = Lacks(caller, missing);
         if (missing.HasAnyOf(caller.Keys.OnAnyKey))
         {
@@ -37,7 +37,7 @@ internal static class RefusalText
         return $"{Lacks(caller, denial.Missing)} for the {kind} {keys} ({SettingOf(caller, "keys")})";
     }
 
-    private static string Lacks(Caller caller, Rights missing) =>
+    private static string Lacks(Caller caller, Permissions missing) =>
         $"{caller.Name} lacks the permission {missing.ToString().ToLowerInvariant()}";
 
     private static string AdviceForAnonymous(Caller caller, string? subject)
@@ -56,7 +56,7 @@ internal static class RefusalText
         return $"the certificate {shown} matches no user (paxi.access.users.*.certificate)";
     }
 
-    private static string SettingThatGrants(Caller caller, Rights missing)
+    private static string SettingThatGrants(Caller caller, Permissions missing)
     {
         // Adding read or write to `may` would give all keys to a user who is limited to some. That is the remedy only
         // if the user already has the permission for its own keys.

@@ -3,9 +3,9 @@ namespace Paxi.Actors.Security;
 /// <summary>Set operations on permissions.</summary>
 internal static class RightsExtensions
 {
-    public static Rights With(this Rights rights, Rights added) => rights | added;
+    public static Permissions With(this Permissions permissions, Permissions added) => permissions | added;
 
-    public static Rights Without(this Rights rights, Rights removed) => rights & ~removed;
+    public static Permissions Without(this Permissions permissions, Permissions removed) => permissions & ~removed;
 
-    public static bool HasAnyOf(this Rights rights, Rights others) => (rights & others) != Rights.None;
+    public static bool HasAnyOf(this Permissions permissions, Permissions others) => (permissions & others) != Permissions.None;
 }

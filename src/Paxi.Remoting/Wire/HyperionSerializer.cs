@@ -5,7 +5,7 @@ using Akka.Serialization;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Serializes <see cref="IColdMessage"/>s with Hyperion, restricted to the allowlist <see cref="KernelMessages"/>. It
+/// Serializes <see cref="IControlMessage"/>s with Hyperion, restricted to the allowlist <see cref="KernelMessages"/>. It
 /// uses no manifest, because Akka would load the type that a manifest names before it could be rejected.
 /// </summary>
 internal sealed class HyperionSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
@@ -14,7 +14,7 @@ internal sealed class HyperionSerializer(ExtendedActorSystem system) : Serialize
     public const int FixedIdentifier = 7295;
 
     // Compiled on first use, because clients and simulated replicas never see a control-plane message.
-    private static readonly Lazy<HyperionCodec> Codec = new(static () => new HyperionCodec(KernelMessages.Cold));
+    private static readonly Lazy<HyperionCodec> Codec = new(static () => new HyperionCodec(KernelMessages.Control));
 
     private readonly bool _admin = system.Settings.Config.GetBoolean("paxi.admin", false);
     private WireState? _wire;
@@ -31,7 +31,7 @@ internal sealed class HyperionSerializer(ExtendedActorSystem system) : Serialize
     /// </summary>
     public static void CompileAhead() => _ = Codec.Value.Read(Codec.Value.Write(Epochs.EpochRequest.Instance));
 
-    public override byte[] ToBinary(object obj) => obj is IColdMessage
+    public override byte[] ToBinary(object obj) => obj is IControlMessage
         ? Codec.Value.Write(obj)
         : throw new WireFormatException($"{obj.GetType().Name} is not a control-plane message");
 
@@ -43,7 +43,7 @@ internal sealed class HyperionSerializer(ExtendedActorSystem system) : Serialize
             {
                 IAdminMessage when !_admin => throw new WireFormatException(
                     "this node rejects administrative messages because paxi.admin is off"),
-                IColdMessage message => message,
+                IControlMessage message => message,
                 var part => throw new WireFormatException($"{part.GetType().Name} cannot be sent by itself"),
             };
         }

@@ -10,9 +10,9 @@ namespace Paxi.Actors.Wire;
 internal static class KernelMessages
 {
     /// <summary>The order of registration determines the type numbers on the wire.</summary>
-    internal static ControlMessageTypes Cold { get; } = CreateCold();
+    internal static ControlMessageTypes Control { get; } = CreateControl();
 
-    private static ControlMessageTypes CreateCold()
+    private static ControlMessageTypes CreateControl()
     {
         var types = new ControlMessageTypes();
         types.Add(typeof(StatusRequest));

@@ -20,7 +20,7 @@ internal abstract class RefusingSerializer(ExtendedActorSystem system) : Seriali
 
     public override byte[] ToBinary(object obj) =>
         throw new WireFormatException(
-            $"{obj.GetType().FullName} cannot be sent: it is neither an IWireMessage nor an IColdMessage");
+            $"{obj.GetType().FullName} cannot be sent: it is neither an IWireMessage nor an IControlMessage");
 
     /// <summary>Describes the rejected bytes for the log, without deserializing them.</summary>
     protected virtual string KindOf(ReadOnlySpan<byte> bytes) => $"serializer {Identifier}";

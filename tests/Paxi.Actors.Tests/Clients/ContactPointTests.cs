@@ -59,7 +59,7 @@ public sealed class ContactPointTests
 
         async Task AssertNoTokenAsync()
         {
-            using var accepted = await other.AcceptTcpClientAsync().WaitAsync(SecureNode.Patience);
+            using var accepted = await other.AcceptTcpClientAsync().WaitAsync(SecureNode.WaitTimeout);
             using var peer = new RawPeer(accepted.GetStream());
             Assert.Equal("", AkkaHandshake.Find(await peer.ReadAsync())?.Cookie);
         }
@@ -78,14 +78,14 @@ public sealed class ContactPointTests
         await using var client = Connect($"127.0.0.1:{balancer.Port},token=secret,learn-members=false");
         var write = client.SetAsync("k", "v");
         var used = await AnsweredAsync(async () => (await client.Actor.Ask<ClientActor.Target>(
-            new ClientActor.TargetQuery(null), SecureNode.Patience)).Address);
+            new ClientActor.TargetQuery(null), SecureNode.WaitTimeout)).Address);
 
         Volatile.Write(ref port, later.Ports[0]);
         balancer.Break(isReset: true);
         await write;
 
         // A request that began before the change, such as a health check, still has the earlier address.
-        await Record.ExceptionAsync(() => RosterLookup.FindReplicaAsync(SystemOf(client), used, SecureNode.Patience));
+        await Record.ExceptionAsync(() => RosterLookup.FindReplicaAsync(SystemOf(client), used, SecureNode.WaitTimeout));
         Assert.False(other.Pending());
     }
 
@@ -181,11 +181,11 @@ public sealed class ContactPointTests
 
     private static Task<RoleStatus> UntilListedAsync(PaxiClient client, string expected) => AnsweredAsync(async () =>
     {
-        var status = await client.Actor.Ask<RoleStatus>(StatusQuery.Instance, SecureNode.Patience);
+        var status = await client.Actor.Ask<RoleStatus>(StatusQuery.Instance, SecureNode.WaitTimeout);
         var listed = status.Values.Single(static pair => pair.Key == "replicas").Value.Split(' ');
         return listed.ToHashSet().SetEquals(expected.Split(' ')) ? status : null;
     });
 
     private static async Task<T> AnsweredAsync<T>(Func<Task<T?>> ask)
-        where T : class => (await new Polling(SecureNode.Patience).FirstAsync(ask, answer => answer is not null))!;
+        where T : class => (await new Polling(SecureNode.WaitTimeout).FirstAsync(ask, answer => answer is not null))!;
 }

@@ -90,8 +90,8 @@ public sealed class LoadBalancerTests : IAsyncLifetime
     }.Connect(NullLoggerFactory.Instance);
 
     private static Task<RoleStatus> UntilListedAsync(PaxiClient client, params string[] ids) =>
-        new Polling(SecureNode.Patience).FirstAsync(
-            () => client.Actor.Ask<RoleStatus>(StatusQuery.Instance, SecureNode.Patience),
+        new Polling(SecureNode.WaitTimeout).FirstAsync(
+            () => client.Actor.Ask<RoleStatus>(StatusQuery.Instance, SecureNode.WaitTimeout),
             status => status.Values.Single(static pair => pair.Key == "replicas").Value.Split(' ')
                 .Select(static member => member.Split('=')[0]).ToHashSet().SetEquals(ids));
 

@@ -10,7 +10,7 @@ namespace Paxi.Actors.Tests.Clients;
 /// <summary>The typed client in an actor system of the real kind.</summary>
 public sealed class PaxiClientLifeTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ActorSystem _system = ActorSystem.Create("life", Reference.Whole);
 
@@ -24,17 +24,17 @@ public sealed class PaxiClientLifeTests : IAsyncLifetime
         var replica = new SilentReplica();
         var client = Start(replica);
         var sent = client.SendAsync(new Get("k") { Mode = ReadMode.Any });
-        await replica.Heard.WaitAsync(Patience);
+        await replica.Heard.WaitAsync(WaitTimeout);
         _system.Stop(client.Actor);
         var left = Enumerable.Range(0, 1000).Select(_ => client.SendAsync(new Get("k"))).ToArray();
 
-        Assert.Equal(Outcome.Unknown, (await sent.WaitAsync(Patience)).Outcome);
-        foreach (var reply in await Task.WhenAll(left).WaitAsync(Patience))
+        Assert.Equal(Outcome.Unknown, (await sent.WaitAsync(WaitTimeout)).Outcome);
+        foreach (var reply in await Task.WhenAll(left).WaitAsync(WaitTimeout))
         {
             Assert.Equal(Outcome.Failed, reply.Outcome);
         }
 
-        Assert.Equal(Outcome.Failed, (await client.SendAsync(new Get("k")).WaitAsync(Patience)).Outcome);
+        Assert.Equal(Outcome.Failed, (await client.SendAsync(new Get("k")).WaitAsync(WaitTimeout)).Outcome);
     }
 
     [Fact]
@@ -42,10 +42,10 @@ public sealed class PaxiClientLifeTests : IAsyncLifetime
     {
         // Each continuation blocks until the next command has ended, which the actor could not end if it were held up.
         var client = Start(new InstantReplica());
-        await client.SendAsync(new Get("k") { Mode = ReadMode.Any }).WaitAsync(Patience);
+        await client.SendAsync(new Get("k") { Mode = ReadMode.Any }).WaitAsync(WaitTimeout);
         var inner = client.SendAsync(new Get("k") { Mode = ReadMode.Any }).ContinueWith(
-            _ => client.SendAsync(new Get("k") { Mode = ReadMode.Any }).Wait(Patience), TaskContinuationOptions.ExecuteSynchronously);
-        Assert.True(await inner.WaitAsync(Patience));
+            _ => client.SendAsync(new Get("k") { Mode = ReadMode.Any }).Wait(WaitTimeout), TaskContinuationOptions.ExecuteSynchronously);
+        Assert.True(await inner.WaitAsync(WaitTimeout));
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class PaxiClientLifeTests : IAsyncLifetime
             }
 
             return 2000;
-        }))).WaitAsync(Patience);
+        }))).WaitAsync(WaitTimeout);
         Assert.Equal(32_000, counts.Sum());
     }
 

@@ -8,7 +8,7 @@ namespace Paxi.Actors.Tests.Clients;
 /// <summary>The typed client. Its tasks end on the world's thread; only continuations run elsewhere.</summary>
 public sealed class PaxiClientTests : ClientSpec
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public void Typed_methods_bring_what_the_replica_says()
@@ -183,9 +183,9 @@ public sealed class PaxiClientTests : ClientSpec
     /// <summary>The task has ended in the world; only a continuation may still be on its way on another thread.</summary>
     private static T End<T>(Task<T> task)
     {
-        Assert.True(task.Wait(Patience), "it never ended");
+        Assert.True(task.Wait(WaitTimeout), "it never ended");
         return task.Result;
     }
 
-    private static Exception Fault(Task task) => Assert.Throws<AggregateException>(() => task.Wait(Patience)).InnerException!;
+    private static Exception Fault(Task task) => Assert.Throws<AggregateException>(() => task.Wait(WaitTimeout)).InnerException!;
 }

@@ -26,7 +26,7 @@ public sealed class KeyLockTests : IDisposable
             "old"u8.ToArray());
 
     private readonly UnsteadyClient _store = new();
-    private readonly CancellationTokenSource _timeout = new(UnsteadyClient.Patience);
+    private readonly CancellationTokenSource _timeout = new(UnsteadyClient.WaitTimeout);
 
     public KeyLockTests() => Intercept(static (_, execute) => execute());
 

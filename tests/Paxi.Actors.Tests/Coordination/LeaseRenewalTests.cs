@@ -62,7 +62,7 @@ public sealed class LeaseRenewalTests : IDisposable
     {
         _store.Clock.Unserved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var lost = (await _store.Client.GrantLeaseAsync(TimeSpan.FromSeconds(1))).Lost;
-        await _store.Clock.Unserved.Task.WaitAsync(UnsteadyClient.Patience);
+        await _store.Clock.Unserved.Task.WaitAsync(UnsteadyClient.WaitTimeout);
         _store.Clock.Advance(0.9);
         await UnsteadyClient.UntilAsync(() => lost.IsCancellationRequested);
     }
@@ -100,7 +100,7 @@ public sealed class LeaseRenewalTests : IDisposable
             _store.Clock.Advance(3.5);
             var until = _store.Clock.GetTimestamp() + (9 * TimeSpan.TicksPerSecond);
             await UnsteadyClient.UntilAsync(() => leases.Skip(1).All(lease => ((HeldLease)lease).LostAt == until));
-            await called.Task.WaitAsync(UnsteadyClient.Patience);
+            await called.Task.WaitAsync(UnsteadyClient.WaitTimeout);
         }
 
         release.SetResult();
@@ -129,7 +129,7 @@ public sealed class LeaseRenewalTests : IDisposable
         one.Lost.Register(static () => throw new InvalidOperationException());
         other.Lost.Register(called.SetResult);
         _store.Clock.Advance(9);
-        await called.Task.WaitAsync(UnsteadyClient.Patience);
+        await called.Task.WaitAsync(UnsteadyClient.WaitTimeout);
         Assert.True(one.Lost.IsCancellationRequested);
     }
 

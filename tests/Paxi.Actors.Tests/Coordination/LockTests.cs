@@ -8,7 +8,7 @@ namespace Paxi.Actors.Tests.Coordination;
 public sealed class LockTests : IDisposable
 {
     private readonly UnsteadyClient _store = new();
-    private readonly CancellationTokenSource _patience = new(UnsteadyClient.Patience);
+    private readonly CancellationTokenSource _patience = new(UnsteadyClient.WaitTimeout);
 
     private IPaxiClient Client => _store;
 

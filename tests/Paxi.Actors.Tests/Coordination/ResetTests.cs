@@ -7,7 +7,7 @@ namespace Paxi.Actors.Tests.Coordination;
 public sealed class ResetTests : IDisposable
 {
     private readonly UnsteadyClient _store = new();
-    private readonly CancellationTokenSource _timeout = new(UnsteadyClient.Patience);
+    private readonly CancellationTokenSource _timeout = new(UnsteadyClient.WaitTimeout);
 
     public void Dispose()
     {

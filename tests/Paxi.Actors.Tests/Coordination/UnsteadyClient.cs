@@ -15,7 +15,7 @@ namespace Paxi.Actors.Tests.Coordination;
 /// </summary>
 internal sealed class UnsteadyClient : IPaxiClient, IDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     public static readonly Reply Silence = Replies.Unknown("timed out before it was answered");
     public static readonly Reply NotBegun =
         Replies.Failed("needs every voter") with { Store = new StoreRefusal(StoreFault.NotBegun, 0) };
@@ -39,7 +39,7 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
     /// <summary>Stands between client and store; its second argument executes the command.</summary>
     public Func<Command, Func<Reply>, Task<Reply>> Network { get; set; } = static (_, execute) => Task.FromResult(execute());
 
-    public static Task UntilAsync(Func<bool> holds) => new Polling(Patience, IntervalMilliseconds: 1).UntilAsync(holds);
+    public static Task UntilAsync(Func<bool> holds) => new Polling(WaitTimeout, IntervalMilliseconds: 1).UntilAsync(holds);
 
     /// <summary>Of every four commands one is lost, and the reply of another.</summary>
     public void LoseHalf(int seed)

@@ -10,7 +10,7 @@ namespace Paxi.Actors.Tests.Coordination;
 public sealed class WatchTests : IDisposable
 {
     private readonly UnsteadyClient _store = new();
-    private readonly CancellationTokenSource _patience = new(UnsteadyClient.Patience);
+    private readonly CancellationTokenSource _patience = new(UnsteadyClient.WaitTimeout);
 
     public void Dispose()
     {

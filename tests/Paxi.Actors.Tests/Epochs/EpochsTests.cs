@@ -138,7 +138,7 @@ public sealed class EpochsTests
     [Fact]
     public void A_peer_that_acts_in_an_older_epoch_is_told_of_the_newest_but_not_with_each_of_its_envelopes()
     {
-        using var cluster = new EpochsCluster(1, s_three, Grid0, options: new EpochOptions { BeatInterval = TimeSpan.FromSeconds(1) });
+        using var cluster = new EpochsCluster(1, s_three, Grid0, options: new EpochOptions { HeartbeatInterval = TimeSpan.FromSeconds(1) });
         var other = new OtherEpoch(Id("1.2"), 0);
         var before = cluster.Notices;
         for (var envelope = 0; envelope < 10; envelope++)

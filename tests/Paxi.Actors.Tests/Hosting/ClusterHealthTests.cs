@@ -28,7 +28,7 @@ public sealed class ClusterHealthTests
         await using var first = new SecureNode(null, "", ports).WithReplica();
         await using (new SecureNode(null, "", ports, 2).WithReplica())
         {
-            await PaxiExtension.Get(second.System).WhenReadyAsync().WaitAsync(SecureNode.Patience);
+            await PaxiExtension.Get(second.System).WhenReadyAsync().WaitAsync(SecureNode.WaitTimeout);
         }
 
         await using var client = PaxiClient.Connect($"127.0.0.1:{ports[1]}");
@@ -63,7 +63,7 @@ public sealed class ClusterHealthTests
         await using var node = new SecureNode(null, Rules).WithReplica();
         await using var client = node.Connect(null, "t");
         await using var services = Services(client);
-        using var timeout = new CancellationTokenSource(SecureNode.Patience);
+        using var timeout = new CancellationTokenSource(SecureNode.WaitTimeout);
         while (node.Refusals == 0)
         {
             Assert.Equal(HealthStatus.Healthy, (await CheckAsync(services)).Status);
@@ -130,13 +130,13 @@ public sealed class ClusterHealthTests
 
     private static ServiceProvider Services(IPaxiClient client) => new ServiceCollection()
         .AddLogging().AddSingleton(client)
-        .AddHealthChecks().AddPaxi(probe: new Get("paxi/health") { Timeout = SecureNode.Patience })
+        .AddHealthChecks().AddPaxi(probe: new Get("paxi/health") { Timeout = SecureNode.WaitTimeout })
         .Services.BuildServiceProvider();
 
     private static async Task<HealthReportEntry> CheckAsync(IServiceProvider services) =>
         (await services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["paxi"];
 
     private static Task UntilAsync(IServiceProvider services, HealthStatus status, string text = "") =>
-        new Polling(SecureNode.Patience).UntilAsync(async () => await CheckAsync(services) is var entry
+        new Polling(SecureNode.WaitTimeout).UntilAsync(async () => await CheckAsync(services) is var entry
             && entry.Status == status && (entry.Description ?? "").Contains(text, StringComparison.Ordinal));
 }

@@ -40,7 +40,7 @@ public enum Guest
 public sealed class GuestTests : IAsyncLifetime
 {
     private const string FrameKey = "akka.remote.dot-netty.tcp.maximum-frame-size";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     private static readonly ReplicaId[] Ids = [new(1, 1), new(1, 2)];
 
     private readonly List<IHost> _hosts = [];
@@ -72,7 +72,7 @@ public sealed class GuestTests : IAsyncLifetime
         Assert.Equal(new Greeting("hello world"), await AskUntilAnsweredAsync(greeter, new Greeting("world")));
         var there = Deploy.None.WithScope(new RemoteScope(_addresses[1].Value));
         var deployed = near.ActorOf(Props.Create<Greeter>().WithDeploy(there), "deployed");
-        Assert.Equal(new Greeting("hello there"), await deployed.Ask<Greeting>(new Greeting("there"), Patience));
+        Assert.Equal(new Greeting("hello there"), await deployed.Ask<Greeting>(new Greeting("there"), WaitTimeout));
 
         Assert.IsType<NewtonSoftJsonSerializer>(near.Serialization.FindSerializerForType(typeof(object)));
         Assert.IsType<NewtonSoftJsonSerializer>(near.Serialization.FindSerializerFor(new Greeting("")));
@@ -104,13 +104,13 @@ public sealed class GuestTests : IAsyncLifetime
     public async Task A_snapshot_that_was_saved_without_Paxi_is_recovered_and_saved_anew(Guest guest)
     {
         var first = (await StartAsync(0, Guest.None)).ActorOf(Props.Create<Keeper>());
-        Assert.Equal("saved", await first.Ask<string>(new Greeting("first"), Patience));
+        Assert.Equal("saved", await first.Ask<string>(new Greeting("first"), WaitTimeout));
         await StopAsync();
 
         var after = await StartAsync(0, guest);
         var keeper = after.ActorOf(Props.Create<Keeper>());
-        Assert.Equal("first", await keeper.Ask<string>("name", Patience));
-        Assert.Equal("saved", await keeper.Ask<string>(new Greeting("second"), Patience));
+        Assert.Equal("first", await keeper.Ask<string>("name", WaitTimeout));
+        Assert.Equal("saved", await keeper.Ask<string>(new Greeting("second"), WaitTimeout));
     }
 
     [Fact]
@@ -119,9 +119,9 @@ public sealed class GuestTests : IAsyncLifetime
         await Task.WhenAll(StartAsync(0, Guest.Replica), StartAsync(1, Guest.Replica));
         var value = new byte[KeyValueStore.MaxValueBytes];
         Random.Shared.NextBytes(value);
-        await ClientOf(0).SetAsync("large", value).WaitAsync(Patience);
-        await ClientOf(0).CompareAndSetAsync("large", expected: value, value).WaitAsync(Patience);
-        var read = await ClientOf(1).GetAsync("large").WaitAsync(Patience);
+        await ClientOf(0).SetAsync("large", value).WaitAsync(WaitTimeout);
+        await ClientOf(0).CompareAndSetAsync("large", expected: value, value).WaitAsync(WaitTimeout);
+        var read = await ClientOf(1).GetAsync("large").WaitAsync(WaitTimeout);
         Assert.True(read!.Value.Span.SequenceEqual(value));
     }
 
@@ -150,16 +150,16 @@ public sealed class GuestTests : IAsyncLifetime
     {
         var system = await StartAsync(0, Guest.Replica, "akka.actor.provider = cluster", "membership");
         var own = system.ActorSelection("/user/membership");
-        Assert.Equal(new Greeting("hello you"), await own.Ask<Greeting>(new Greeting("you"), Patience));
+        Assert.Equal(new Greeting("hello you"), await own.Ask<Greeting>(new Greeting("you"), WaitTimeout));
         var paxis = system.ActorSelection("/user/paxi/membership");
-        Assert.Empty((await paxis.Ask<MembershipView>(MembershipQuery.Instance, Patience)).Members);
+        Assert.Empty((await paxis.Ask<MembershipView>(MembershipQuery.Instance, WaitTimeout)).Members);
         Assert.Equal(
             ["links", "membership", "paxi", "replica"],
             ((ActorRefWithCell)((ExtendedActorSystem)system).Guardian).Children.Select(child => child.Path.Name).Order());
         Assert.Equal("/user/paxi/client", ClientOf(0).Actor.Path.ToStringWithoutAddress());
-        var status = await system.ActorSelection("/user/replica").Ask<ReplicaStatus>(StatusRequest.Instance, Patience);
+        var status = await system.ActorSelection("/user/replica").Ask<ReplicaStatus>(StatusRequest.Instance, WaitTimeout);
         Assert.Equal(Ids[0], status.Id);
-        Assert.Equal("links", (await system.ActorSelection("/user/links").Ask<RoleStatus>(StatusQuery.Instance, Patience)).Role);
+        Assert.Equal("links", (await system.ActorSelection("/user/links").Ask<RoleStatus>(StatusQuery.Instance, WaitTimeout)).Role);
     }
 
     /// <summary>With <c>paxi</c> taken the actors are where 0.1.0 has them; the client is another program.</summary>
@@ -171,10 +171,10 @@ public sealed class GuestTests : IAsyncLifetime
     public async Task Replicas_and_clients_find_each_other_whatever_names_the_application_has(string first, string second)
     {
         var systems = await Task.WhenAll(StartAsync(0, Guest.Replica, own: first), StartAsync(1, Guest.Replica, own: second));
-        await ClientOf(1).SetAsync("k", "v").WaitAsync(Patience);
+        await ClientOf(1).SetAsync("k", "v").WaitAsync(WaitTimeout);
         await using var client = ClientOfOnly(Ids[0]);
-        Assert.Equal("v", await client.GetStringAsync("k").WaitAsync(Patience));
-        Assert.Equal(new Greeting("hello you"), await systems[0].ActorSelection($"/user/{first}").Ask<Greeting>(new Greeting("you"), Patience));
+        Assert.Equal("v", await client.GetStringAsync("k").WaitAsync(WaitTimeout));
+        Assert.Equal(new Greeting("hello you"), await systems[0].ActorSelection($"/user/{first}").Ask<Greeting>(new Greeting("you"), WaitTimeout));
     }
 
     [Theory]
@@ -184,7 +184,7 @@ public sealed class GuestTests : IAsyncLifetime
     {
         _algorithm = algorithm;
         await Task.WhenAll(StartAsync(0, Guest.Replica), StartAsync(1, Guest.Replica));
-        await ClientOf(0).SetAsync("k", "v").WaitAsync(Patience);
+        await ClientOf(0).SetAsync("k", "v").WaitAsync(WaitTimeout);
         using var request = new Activity("request").Start();
         var spans = new ConcurrentQueue<Activity>();
         using var tracing = TraceRecorder.Start(
@@ -196,10 +196,10 @@ public sealed class GuestTests : IAsyncLifetime
         metering.EnableMeasurementEvents(ReplicaTelemetry.Duration);
 
         var gateway = SystemOf(0).ActorSelection("/user/paxi/replica/gateway");
-        var proposer = (await gateway.Ask<OwnerAnswer>(new OwnerQuery(new ObjectKey("k")), Patience)).Owner;
+        var proposer = (await gateway.Ask<OwnerAnswer>(new OwnerQuery(new ObjectKey("k")), WaitTimeout)).Owner;
         var asked = Ids.Single(id => id != proposer);
         await using var client = ClientOfOnly(asked);
-        await client.SetAsync("k", "w").WaitAsync(Patience);
+        await client.SetAsync("k", "w").WaitAsync(WaitTimeout);
 
         var chain = new List<string>();
         for (var span = spans.Last(); span is not null; span = spans.FirstOrDefault(next => next.ParentSpanId == span.SpanId))
@@ -214,7 +214,7 @@ public sealed class GuestTests : IAsyncLifetime
     private PaxiClient ClientOfOnly(ReplicaId id) => new PaxiConnectionOptions
     {
         Replicas = { [id.ToString()] = _addresses.Single(address => address.Key == id).Value.ToString() },
-        Timeout = Patience,
+        Timeout = WaitTimeout,
         LearnMembers = false,
     }.Connect();
 
@@ -261,13 +261,13 @@ public sealed class GuestTests : IAsyncLifetime
             }
         })).Build();
         _hosts.Add(host);
-        await host.StartAsync().WaitAsync(Patience);
+        await host.StartAsync().WaitAsync(WaitTimeout);
         return host.Services.GetRequiredService<ActorSystem>();
     }
 
     private async Task StopAsync()
     {
-        await Task.WhenAll(_hosts.Select(host => host.StopAsync())).WaitAsync(Patience);
+        await Task.WhenAll(_hosts.Select(host => host.StopAsync())).WaitAsync(WaitTimeout);
         _hosts.ForEach(host => host.Dispose());
         _hosts.Clear();
     }

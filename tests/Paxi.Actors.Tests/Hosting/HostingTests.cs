@@ -20,7 +20,7 @@ namespace Paxi.Actors.Tests.Hosting;
 /// <summary>Three actor systems over loopback that replicate a state machine of the user's, as a program that embeds Paxi would set them up.</summary>
 public sealed class CounterHosts : IAsyncLifetime
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     public static readonly ReplicaId[] Ids = [new(1, 1), new(1, 2), new(1, 3)];
 
     private readonly List<CountingMachine> _machines = [];
@@ -49,7 +49,7 @@ public sealed class CounterHosts : IAsyncLifetime
             Hosts.Add(BuildHost(id, address.Port!.Value));
         }
 
-        await Task.WhenAll(Hosts.Select(host => host.StartAsync())).WaitAsync(Patience);
+        await Task.WhenAll(Hosts.Select(host => host.StartAsync())).WaitAsync(WaitTimeout);
     }
 
     public async Task DisposeAsync()
@@ -94,7 +94,7 @@ public sealed class CounterHosts : IAsyncLifetime
 /// <summary>Embedding, by Akka.Hosting and by the extension alone.</summary>
 public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterHosts>, IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = CounterHosts.Patience;
+    private static readonly TimeSpan WaitTimeout = CounterHosts.WaitTimeout;
 
     private readonly List<ActorSystem> _systems = [];
 
@@ -114,13 +114,13 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
         var clients = counters.Hosts.Select(host => PaxiExtension.Get(host.Services.GetRequiredService<ActorSystem>()).Client).ToArray();
         for (var round = 1L; round <= 30; round++)
         {
-            var result = await clients[round % 3].InvokeAsync(CountingMachine.Add(42)).WaitAsync(Patience);
+            var result = await clients[round % 3].InvokeAsync(CountingMachine.Add(42)).WaitAsync(WaitTimeout);
             Assert.Equal(round, BinaryPrimitives.ReadInt64LittleEndian(result.Span));
         }
 
-        var read = await clients[0].InvokeAsync(CountingMachine.Read(42), isReadOnly: true).WaitAsync(Patience);
+        var read = await clients[0].InvokeAsync(CountingMachine.Read(42), isReadOnly: true).WaitAsync(WaitTimeout);
         Assert.Equal(30, BinaryPrimitives.ReadInt64LittleEndian(read.Span));
-        await Assert.ThrowsAsync<PaxiFailedException>(() => clients[1].InvokeAsync(CountingMachine.Add(13)).WaitAsync(Patience));
+        await Assert.ThrowsAsync<PaxiFailedException>(() => clients[1].InvokeAsync(CountingMachine.Add(13)).WaitAsync(WaitTimeout));
         Assert.True(counters.Machines >= 3);
     }
 
@@ -133,7 +133,7 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
         Assert.Equal(PaxiExtension.Get(system).Replica!.Replica, replica);
 
         var client = services.GetRequiredService<IRequiredActor<PaxiClient>>().ActorRef;
-        var reply = await client.Ask<Reply>(new Invoke(CountingMachine.Add(1), IsReadOnly: false), Patience);
+        var reply = await client.Ask<Reply>(new Invoke(CountingMachine.Add(1), IsReadOnly: false), WaitTimeout);
         Assert.Equal((Outcome.Done, null), (reply.Outcome, reply.Error));
     }
 
@@ -143,7 +143,7 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
         using var host = new HostBuilder().ConfigureServices(services => services.AddAkka("elsewhere", (akka, _) => akka
             .AddHocon(CounterHosts.Remoting(0), HoconAddMode.Prepend)
             .WithPaxiClient(new PaxiClientOptions { Addresses = counters.Addresses }))).Build();
-        await host.StartAsync().WaitAsync(Patience);
+        await host.StartAsync().WaitAsync(WaitTimeout);
 
         var paxi = PaxiExtension.Get(host.Services.GetRequiredService<ActorSystem>());
         Assert.Null(paxi.Replica);
@@ -241,7 +241,7 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
         var counts = new List<long>();
         foreach (var caller in (PaxiClient[])[client, embedded, client])
         {
-            var result = await caller.InvokeAsync(CountingMachine.Add(counter)).WaitAsync(Patience);
+            var result = await caller.InvokeAsync(CountingMachine.Add(counter)).WaitAsync(WaitTimeout);
             counts.Add(BinaryPrimitives.ReadInt64LittleEndian(result.Span));
         }
 

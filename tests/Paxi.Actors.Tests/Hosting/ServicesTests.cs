@@ -29,7 +29,7 @@ namespace Paxi.Actors.Tests.Hosting;
 [Trait("Category", "medium")]
 public sealed class ServicesTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
     [Trait("Category", "processes")]
@@ -50,7 +50,7 @@ public sealed class ServicesTests
         await replica.DisposeAsync();
         var report = await UntilAsync(services, HealthStatus.Unhealthy);
         Assert.StartsWith("a read did not succeed", report.Entries["paxi"].Description, StringComparison.Ordinal);
-        Assert.NotEmpty(await log.Line.WaitAsync(Patience));
+        Assert.NotEmpty(await log.Line.WaitAsync(WaitTimeout));
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class ServicesTests
             .BuildServiceProvider();
         var client = services.GetRequiredService<IPaxiClient>();
         await Assert.ThrowsAsync<PaxiFailedException>(() => client.SetAsync("k", "v"));
-        Assert.Contains(address, await log.Line.WaitAsync(Patience), StringComparison.Ordinal);
+        Assert.Contains(address, await log.Line.WaitAsync(WaitTimeout), StringComparison.Ordinal);
 
         var fault = await Assert.ThrowsAsync<PaxiFailedException>(() => client.SetAsync("k", "v"));
         Assert.Contains($"{address} cannot be reached", fault.Message, StringComparison.Ordinal);
@@ -109,19 +109,19 @@ public sealed class ServicesTests
         Assert.NotNull(WireExtension.Get(system).Registry);
         var ready = paxi.WhenReadyAsync();
 
-        await second.StartAsync().WaitAsync(Patience);
+        await second.StartAsync().WaitAsync(WaitTimeout);
         Assert.Contains("leader none", await paxi.WhyNotReadyAsync(), StringComparison.Ordinal);
         await UntilAsync(second.Services, HealthStatus.Unhealthy);
         Assert.False(ready.IsCompleted);
 
-        await Task.WhenAll(first.StartAsync(), third.StartAsync()).WaitAsync(Patience);
-        await ready.WaitAsync(Patience);
-        await third.StopAsync().WaitAsync(Patience);
+        await Task.WhenAll(first.StartAsync(), third.StartAsync()).WaitAsync(WaitTimeout);
+        await ready.WaitAsync(WaitTimeout);
+        await third.StopAsync().WaitAsync(WaitTimeout);
         await UntilAsync(second.Services, HealthStatus.Degraded, saying: "voters are missing: 1.3");
         Assert.Null(await client.SetAsync("k", "v"));
 
-        await Task.WhenAll(first.StopAsync(), second.StopAsync()).WaitAsync(Patience);
-        await system.WhenTerminated.WaitAsync(Patience);
+        await Task.WhenAll(first.StopAsync(), second.StopAsync()).WaitAsync(WaitTimeout);
+        await system.WhenTerminated.WaitAsync(WaitTimeout);
         await Assert.ThrowsAsync<InvalidOperationException>(() => paxi.WhenReadyAsync());
     }
 
@@ -134,7 +134,7 @@ public sealed class ServicesTests
         using var first = Host(addresses, 0, static () => new CountingMachine());
         using var second = Host(addresses, 1, static () => new CountingMachine());
         using var astray = Host(addresses, 2, static () => new RefusingMachine());
-        await Task.WhenAll(first.StartAsync(), second.StartAsync(), astray.StartAsync()).WaitAsync(Patience);
+        await Task.WhenAll(first.StartAsync(), second.StartAsync(), astray.StartAsync()).WaitAsync(WaitTimeout);
         await astray.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
 
         // Its hash differs too, which may be told before the verdict.
@@ -142,7 +142,7 @@ public sealed class ServicesTests
         Assert.StartsWith("the state machine may have diverged (rejected", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
         await astray.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(3));
         await UntilAsync(first.Services, HealthStatus.Healthy);
-        await Task.WhenAll(first.StopAsync(), second.StopAsync(), astray.StopAsync()).WaitAsync(Patience);
+        await Task.WhenAll(first.StopAsync(), second.StopAsync(), astray.StopAsync()).WaitAsync(WaitTimeout);
     }
 
     [Fact]
@@ -175,14 +175,14 @@ public sealed class ServicesTests
             machine.Execute(CountingMachine.Add(1), new System.Buffers.ArrayBufferWriter<byte>());
             return machine;
         });
-        await Task.WhenAll(first.StartAsync(), second.StartAsync(), astray.StartAsync()).WaitAsync(Patience);
+        await Task.WhenAll(first.StartAsync(), second.StartAsync(), astray.StartAsync()).WaitAsync(WaitTimeout);
         await first.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
 
-        await counted.Task.WaitAsync(Patience);
+        await counted.Task.WaitAsync(WaitTimeout);
         var report = await UntilAsync(first.Services, HealthStatus.Degraded);
         Assert.StartsWith("the state machine differs from that of 1.3 in", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
         await UntilAsync(astray.Services, HealthStatus.Unhealthy);
-        await Task.WhenAll(first.StopAsync(), second.StopAsync(), astray.StopAsync()).WaitAsync(Patience);
+        await Task.WhenAll(first.StopAsync(), second.StopAsync(), astray.StopAsync()).WaitAsync(WaitTimeout);
     }
 
     [Fact]
@@ -265,7 +265,7 @@ public sealed class ServicesTests
     /// <summary>A check gives up after seconds, which a busy machine may need.</summary>
     private static Task<HealthReport> UntilAsync(
         IServiceProvider services, HealthStatus status, string? saying = null) =>
-        new Polling(Patience, IntervalMilliseconds: 1).FirstAsync(
+        new Polling(WaitTimeout, IntervalMilliseconds: 1).FirstAsync(
             () => services.GetRequiredService<HealthCheckService>().CheckHealthAsync(),
             report => report.Status == status && (saying is null
                 || report.Entries["paxi-replica"].Description!.Contains(saying, StringComparison.Ordinal)));

@@ -5,7 +5,7 @@ namespace Paxi.Actors.Tests.Journal;
 
 internal static class StoreExtensions
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     public static byte[] Bytes(this string text) => Encoding.UTF8.GetBytes(text);
 
@@ -21,7 +21,7 @@ internal static class StoreExtensions
             fault = result;
             ended.Set();
         });
-        Xunit.Assert.True(ended.Wait(Patience), "the commit did not end");
+        Xunit.Assert.True(ended.Wait(WaitTimeout), "the commit did not end");
         return fault;
     }
 

@@ -110,7 +110,7 @@ public sealed class LinksEpochTests() : Akka.TestKit.Xunit2.TestKit(Reference.Wh
         links.Tell(new LinksActor.AttachEpochs(epochs));
         links.Tell(new LinksActor.StartRoles(1, 2, Settings, [s_self, s_peer]) { Cluster = 7 });
         links.Tell(new LinksActor.AttachRoles(Context(KernelRoles.Gateway, gateway)));
-        var (identity, seat) = (new EpochIdentity(s_peer, 9, 1), new SeatRequest(s_peer, 1));
+        var (identity, seat) = (new EpochIdentity(s_peer, 9, 1), new AdmitJournal(s_peer, 1));
 
         links.Tell(new Envelope(s_peer, Settings, [ForwardOf(1), seat, identity]) { Cluster = 9 });
         links.Tell(new Envelope(s_peer, Settings, [ForwardOf(2)]) { Cluster = 7 });

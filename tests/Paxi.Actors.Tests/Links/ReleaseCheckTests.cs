@@ -83,13 +83,13 @@ public sealed class ReleaseCheckTests : Akka.TestKit.Xunit2.TestKit
         Assert.Matches($"replica 1.2 at {PeerAddress}, .* to da70e9b6 first, or stop all replicas", error);
         _links.Tell(EnvelopeOf(2, PeerReleaseTests.Stamp(1)), _peerLinks);
         _links.Tell(EnvelopeOf(3), ActorRefs.NoSender);
-        _links.Tell(new LinksActor.Outbound(s_peer, new SeatRequest(s_self, 4), 0));
+        _links.Tell(new LinksActor.Outbound(s_peer, new AdmitJournal(s_self, 4), 0));
 
         _links.Tell(EnvelopeOf(5, PeerReleaseTests.Stamp(2, EnvelopeStamp.OwnRelease)), _peerLinks);
-        _links.Tell(new LinksActor.Outbound(s_peer, new SeatRequest(s_self, 6), 0));
+        _links.Tell(new LinksActor.Outbound(s_peer, new AdmitJournal(s_self, 6), 0));
 
         ExpectDelivered(5);
-        Assert.Equal(new SeatRequest(s_self, 6), Assert.Single(_received.ExpectMsg<Envelope>(s_timeout).Messages));
+        Assert.Equal(new AdmitJournal(s_self, 6), Assert.Single(_received.ExpectMsg<Envelope>(s_timeout).Messages));
     }
 
     [Theory]
@@ -114,10 +114,10 @@ public sealed class ReleaseCheckTests : Akka.TestKit.Xunit2.TestKit
     }
 
     private static Envelope EnvelopeOf(ulong number, EnvelopeStamp? stamp = null) =>
-        new(s_peer, 0, [new SeatRequest(s_peer, number)]) { Stamp = stamp?.ToBytes() ?? default };
+        new(s_peer, 0, [new AdmitJournal(s_peer, number)]) { Stamp = stamp?.ToBytes() ?? default };
 
     private void ExpectDelivered(ulong number) =>
-        Assert.Equal(new SeatRequest(s_peer, number), ExpectMsg<SeatRequest>(s_timeout));
+        Assert.Equal(new AdmitJournal(s_peer, number), ExpectMsg<AdmitJournal>(s_timeout));
 
     private void AnswerWith(ImmutableArray<Address>? idClaims)
     {

@@ -14,7 +14,7 @@ namespace Paxi.Actors.Tests.Remoting;
 [Trait("Category", "processes")]
 public sealed class BrokenConnectionsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>In the middle of a handshake too, on one side or on both, or again and again.</summary>
     [Theory]
@@ -108,7 +108,7 @@ public sealed class BrokenConnectionsTests
         var frames = new FrameBuffer();
         frames.Add(peer.Handshake.ToFrame());
         await abandoned.SendAsync(frames.Written);
-        await inbound.WaitAsync(Patience);
+        await inbound.WaitAsync(WaitTimeout);
         if (isClosed)
         {
             abandoned.Close();
@@ -126,7 +126,7 @@ public sealed class BrokenConnectionsTests
         var clock = Stopwatch.StartNew();
         while (to.LastHeard != message)
         {
-            Assert.True(clock.Elapsed < Patience, $"No message from {from.Handshake} reached {to.Handshake}.");
+            Assert.True(clock.Elapsed < WaitTimeout, $"No message from {from.Handshake} reached {to.Handshake}.");
             from.Tell(to, message);
             await to.Heard.WaitAsync(TimeSpan.FromMilliseconds(20));
         }
@@ -195,7 +195,7 @@ public sealed class BrokenConnectionsTests
 
         public void Dispose()
         {
-            Assert.True(_system.Terminate().Wait(Patience));
+            Assert.True(_system.Terminate().Wait(WaitTimeout));
             Relay.Dispose();
             Heard.Dispose();
         }

@@ -11,7 +11,7 @@ public sealed class NameResolverTests : IDisposable
 {
     private const int MaxNames = 4;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     private static readonly IPAddress[] Old = [IPAddress.Parse("127.0.0.2")];
     private static readonly IPAddress[] New = [IPAddress.Parse("127.0.0.3")];
 
@@ -47,7 +47,7 @@ public sealed class NameResolverTests : IDisposable
             _clock.Advance(TimeSpan.FromHours(1));
             var result = _resolver.ResolveAsync("db1");
             _clock.Advance(NameResolver.SlowAfter);
-            Assert.Equal(Old, await result.WaitAsync(Patience));
+            Assert.Equal(Old, await result.WaitAsync(WaitTimeout));
         }
 
         Assert.Equal(New, await ResolveAsync(New, after: TimeSpan.Zero));
@@ -131,7 +131,7 @@ public sealed class NameResolverTests : IDisposable
         var result = _resolver.ResolveAsync(host);
         _clock.Advance(after);
         _answers.Add(answer);
-        return result.WaitAsync(Patience);
+        return result.WaitAsync(WaitTimeout);
     }
 
     /// <summary>Runs only the last timer that was set.</summary>

@@ -16,7 +16,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
 {
     private const string Stock = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";
     private const int MaxFrame = 1 << 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private static Config Settings(string transport, int port = 0) => ConfigurationFactory.ParseString($$"""
         akka {
@@ -44,12 +44,12 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
 
         for (var number = 0; number < 2000; number++)
         {
-            Assert.Equal(number, ExpectMsg<int>(Patience));
+            Assert.Equal(number, ExpectMsg<int>(WaitTimeout));
         }
 
         var large = new string('x', MaxFrame - 1000);
         mirror.Tell(large, TestActor);
-        Assert.Equal(large, ExpectMsg<string>(Patience));
+        Assert.Equal(large, ExpectMsg<string>(WaitTimeout));
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         {
             Sys.ActorSelection(new RootActorPath(address) / "user" / "mirror").Tell("hello", TestActor);
             ExpectMsg("hello", TimeSpan.FromSeconds(1));
-        }, Patience);
+        }, WaitTimeout);
     }
 
     /// <summary>Each in its own way no peer of Akka's protocol; the transport parts with them, and serves others.</summary>
@@ -86,7 +86,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         using var stranger = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await stranger.ConnectAsync(new IPEndPoint(IPAddress.Loopback, address.Port!.Value));
         await stranger.SendAsync(bytes);
-        using var patience = new CancellationTokenSource(Patience);
+        using var patience = new CancellationTokenSource(WaitTimeout);
         try
         {
             while (await stranger.ReceiveAsync(new byte[1024], patience.Token) > 0)
@@ -166,15 +166,15 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         var reader = new PausedReader(TestActor);
         handle.ReadHandlerSource.SetResult(reader);
         await peer.SendAsync(Framed(first));
-        await ExpectMsgAsync<InboundPayload>(Patience);
+        await ExpectMsgAsync<InboundPayload>(WaitTimeout);
 
         await peer.SendAsync(Framed(last));
         peer.Close();
-        await AwaitConditionAsync(() => Task.FromResult(!handle.Write(first)), Patience);
+        await AwaitConditionAsync(() => Task.FromResult(!handle.Write(first)), WaitTimeout);
         reader.Resume.SetResult();
 
-        Assert.Equal(last, (await ExpectMsgAsync<InboundPayload>(Patience)).Payload);
-        await ExpectMsgAsync<Disassociated>(Patience);
+        Assert.Equal(last, (await ExpectMsgAsync<InboundPayload>(WaitTimeout)).Payload);
+        await ExpectMsgAsync<Disassociated>(WaitTimeout);
         await transport.Shutdown();
     }
 
@@ -216,7 +216,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         await transport.Listen();
         var association = transport.Associate(new Address("tcp", "peer", "127.0.0.1", place.Port));
         using var accepted = await listener.AcceptAsync();
-        Assert.True((await association.WaitAsync(Patience)).Write(ByteString.CopyFrom(1)));
+        Assert.True((await association.WaitAsync(WaitTimeout)).Write(ByteString.CopyFrom(1)));
         await transport.Shutdown();
     }
 
@@ -238,7 +238,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
                 ? transport.Dialer.ConnectAsync(open, closed)
                 : transport.Dialer.ConnectAsync(closed, open));
             Assert.Equal(open, socket.RemoteEndPoint);
-        }, Patience);
+        }, WaitTimeout);
         await Assert.ThrowsAsync<SocketException>(() => transport.Dialer.ConnectAsync(closed, closed));
     }
 
@@ -248,13 +248,13 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         using var listener = Listen();
         var port = ((IPEndPoint)listener.LocalEndPoint!).Port;
         Sys.ActorSelection($"akka.tcp://other@127.0.0.1:{port}/user/mirror").Tell("hello");
-        using var socket = await listener.AcceptAsync().WaitAsync(Patience);
+        using var socket = await listener.AcceptAsync().WaitAsync(WaitTimeout);
         await using var accepted = new NetworkStream(socket);
 
         await accepted.WriteAsync(Framed(HandshakeOf("wrong.test", port)));
 
         using var received = new MemoryStream();
-        await accepted.CopyToAsync(received).WaitAsync(Patience);
+        await accepted.CopyToAsync(received).WaitAsync(WaitTimeout);
         Assert.Equal(-1, received.ToArray().AsSpan().IndexOf("hello"u8));
         Assert.Contains("DNS is stale", SocketTransport.FindObstacle(Sys), StringComparison.Ordinal);
     }
@@ -272,7 +272,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         await stream.WriteAsync(Framed(info.AppendTo(HandshakeOf("127.0.0.1", 1))));
 
         using var received = new MemoryStream();
-        await stream.CopyToAsync(received).WaitAsync(Patience);
+        await stream.CopyToAsync(received).WaitAsync(WaitTimeout);
         Assert.Equal(own.Host, AkkaHandshake.Find(received.ToArray().AsMemory(FrameReader.HeaderBytes))?.Origin.Host);
     }
 
@@ -286,7 +286,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         await queued.ConnectAsync(silent);
         var transport = new SocketTransport(Sys, Sys.Settings.Config.GetConfig("akka.remote.dot-netty.tcp"));
         var lookups = 0;
-        using var timeout = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
 
         using var socket = await transport.Dialer.DialAsync(
             () => Task.FromResult<(IPEndPoint, IPEndPoint?)>((lookups++ == 0 ? silent : open, null)),
@@ -326,7 +326,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
 
     private static async Task ReadAsync(Socket socket, long bytes)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var patience = new CancellationTokenSource(WaitTimeout);
         var buffer = new byte[1 << 16];
         while (bytes > 0)
         {
@@ -344,7 +344,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
 
         public Address Address => ((ExtendedActorSystem)system).Provider.DefaultAddress;
 
-        public void Dispose() => Assert.True(system.Terminate().Wait(Patience));
+        public void Dispose() => Assert.True(system.Terminate().Wait(WaitTimeout));
     }
 
     /// <summary>Forwards each event, and blocks the reading thread after a frame until the test resumes it.</summary>
@@ -357,7 +357,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
             target.Tell(ev);
             if (ev is InboundPayload)
             {
-                Resume.Task.Wait(Patience);
+                Resume.Task.Wait(WaitTimeout);
             }
         }
     }

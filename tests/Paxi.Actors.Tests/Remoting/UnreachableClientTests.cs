@@ -38,8 +38,8 @@ public sealed class UnreachableClientTests : IAsyncLifetime, IDisposable
         StartReplica(replica).WithReplica();
         var client = ClientIn(StartSystem(name, hocon));
         await using var held = await client.AcquireLockAsync(
-            "job", new LockOptions { TimeToLive = SecureNode.Patience });
-        using var timeout = new CancellationTokenSource(SecureNode.Patience);
+            "job", new LockOptions { TimeToLive = SecureNode.WaitTimeout });
+        using var timeout = new CancellationTokenSource(SecureNode.WaitTimeout);
         await using var changes = client.WatchAsync("k/", 1, timeout.Token).GetAsyncEnumerator();
         await WriteAndWatchAsync("k/connected");
 
@@ -54,7 +54,7 @@ public sealed class UnreachableClientTests : IAsyncLifetime, IDisposable
 
         async Task WriteAndWatchAsync(string key)
         {
-            await client.PutAsync(key, "1", SecureNode.Patience);
+            await client.PutAsync(key, "1", SecureNode.WaitTimeout);
             Assert.True(await changes.MoveNextAsync());
             Assert.Equal(key, changes.Current.Key);
         }
@@ -91,7 +91,7 @@ public sealed class UnreachableClientTests : IAsyncLifetime, IDisposable
 
         foreach (var sender in senders)
         {
-            Assert.NotNull((await sender.Ask<ActorIdentity>(new Identify(null), SecureNode.Patience)).Subject);
+            Assert.NotNull((await sender.Ask<ActorIdentity>(new Identify(null), SecureNode.WaitTimeout)).Subject);
         }
 
         Assert.False(_announced.Pending());
@@ -116,13 +116,13 @@ public sealed class UnreachableClientTests : IAsyncLifetime, IDisposable
             akka.remote.watch-failure-detector.acceptable-heartbeat-pause = 5m
             """);
         var remote = await application.ActorSelection($"{_replica.Address}/user/watched")
-            .ResolveOne(SecureNode.Patience);
+            .ResolveOne(SecureNode.WaitTimeout);
         var inbox = Inbox.Create(application);
         var associations = Inbox.Create(_replica.System);
         _replica.System.EventStream.Subscribe(associations.Receiver, typeof(AssociatedEvent));
 
         inbox.Watch(remote);
-        while (await associations.ReceiveAsync(SecureNode.Patience) is AssociatedEvent { RemoteAddress: var peer }
+        while (await associations.ReceiveAsync(SecureNode.WaitTimeout) is AssociatedEvent { RemoteAddress: var peer }
             && peer.System != application.Name)
         {
             // The event of the first connection, which has an alias, may be late.
@@ -131,8 +131,8 @@ public sealed class UnreachableClientTests : IAsyncLifetime, IDisposable
         inbox.Receiver.Tell("still running");
         _replica.System.Stop(watched);
 
-        Assert.Equal("still running", await inbox.ReceiveAsync(SecureNode.Patience));
-        Assert.False(Assert.IsType<Terminated>(await inbox.ReceiveAsync(SecureNode.Patience)).AddressTerminated);
+        Assert.Equal("still running", await inbox.ReceiveAsync(SecureNode.WaitTimeout));
+        Assert.False(Assert.IsType<Terminated>(await inbox.ReceiveAsync(SecureNode.WaitTimeout)).AddressTerminated);
     }
 
     public Task InitializeAsync()
@@ -168,7 +168,7 @@ public sealed class UnreachableClientTests : IAsyncLifetime, IDisposable
 
     private PaxiClient ClientIn(ActorSystem system) => PaxiClient.Start(
         system,
-        PaxiClient.SettingsOf(_replica.Settings, _replica.Id) with { Timeout = SecureNode.Patience },
+        PaxiClient.SettingsOf(_replica.Settings, _replica.Id) with { Timeout = SecureNode.WaitTimeout },
         new AkkaTransport(system, _replica.Settings));
 
     /// <summary>Sends a message to the replica's system, and returns its sender as that system sees it.</summary>
@@ -178,7 +178,7 @@ public sealed class UnreachableClientTests : IAsyncLifetime, IDisposable
         var recorder = _replica.System.ActorOf(Props.Create(() => new Recorder(sender)));
         client.ActorSelection(recorder.Path.ToStringWithAddress(_replica.Address))
             .Tell("request", client.ActorOf(Props.Empty));
-        return sender.Task.WaitAsync(SecureNode.Patience);
+        return sender.Task.WaitAsync(SecureNode.WaitTimeout);
     }
 
     private sealed class Recorder : ReceiveActor

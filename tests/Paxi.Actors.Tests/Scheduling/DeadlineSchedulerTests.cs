@@ -12,7 +12,7 @@ namespace Paxi.Actors.Tests.Scheduling;
 
 public sealed class DeadlineSchedulerTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly DeadlineScheduler _scheduler = new(Config.Empty, NoLogger.Instance);
     private readonly BlockingCollection<string> _fired = [];
@@ -216,9 +216,9 @@ public sealed class DeadlineSchedulerTests : IDisposable
         var actor = system.ActorOf(Props.Create(() => new Waiter(answer)));
         system.Scheduler.ScheduleTellOnce(TimeSpan.FromMilliseconds(2), actor, "told", ActorRefs.NoSender);
 
-        Assert.Equal("told, then timed", await answer.Task.WaitAsync(Patience));
+        Assert.Equal("told, then timed", await answer.Task.WaitAsync(WaitTimeout));
         Assert.IsType<DeadlineScheduler>(system.Scheduler);
-        await system.Terminate().WaitAsync(Patience);
+        await system.Terminate().WaitAsync(WaitTimeout);
     }
 
     private void Schedule(string name, int milliseconds) => Actions.ScheduleOnce(TimeSpan.FromMilliseconds(milliseconds), () => _fired.Add(name));
@@ -228,7 +228,7 @@ public sealed class DeadlineSchedulerTests : IDisposable
         var taken = new List<string>();
         while (taken.Count < count)
         {
-            Assert.True(_fired.TryTake(out var name, Patience), $"nothing fired behind {string.Join(", ", taken)}");
+            Assert.True(_fired.TryTake(out var name, WaitTimeout), $"nothing fired behind {string.Join(", ", taken)}");
             taken.Add(name);
         }
 

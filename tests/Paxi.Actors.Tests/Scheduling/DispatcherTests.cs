@@ -15,7 +15,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     private const string Remoting = "test-remoting";
     private const string Client = "test-client";
     private const string ClientWithExecutor = "test-client-with-executor";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly Config Configuration = ConfigurationFactory.ParseString($$"""
         {{Roles}} {
@@ -55,8 +55,8 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
         AwaitAssert(() =>
         {
             var socket = SocketThread.Run(() => SocketThread.Turn(() => actor.Tell(Where.Instance, TestActor)));
-            Assert.Equal(socket, ExpectMsg<Thread>(Patience).ManagedThreadId);
-        }, Patience);
+            Assert.Equal(socket, ExpectMsg<Thread>(WaitTimeout).ManagedThreadId);
+        }, WaitTimeout);
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     {
         var actor = Sys.ActorOf(Props.Create(static () => new TurnWitness()).WithDispatcher(Client));
         SocketThread.Run(() => actor.Tell(Where.Instance, TestActor));
-        Assert.Equal((true, true), ExpectMsg<(bool IsPool, bool IsInTurn)>(Patience));
+        Assert.Equal((true, true), ExpectMsg<(bool IsPool, bool IsInTurn)>(WaitTimeout));
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
         var intake = IntakeOf(role, isLone: true);
 
         // The first one tells that they are lone, and the actor may still be running when the next one comes.
-        AwaitAssert(() => Assert.Equal([(true, null), (false, null)], Call(intake)), Patience);
+        AwaitAssert(() => Assert.Equal([(true, null), (false, null)], Call(intake)), WaitTimeout);
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     {
         var actor = Sys.ActorOf(Props.Create(static () => new TurnWitness()).WithDispatcher(ClientWithExecutor));
         actor.Tell(Where.Instance, TestActor);
-        Assert.Equal((false, false), ExpectMsg<(bool IsPool, bool IsInTurn)>(Patience));
+        Assert.Equal((false, false), ExpectMsg<(bool IsPool, bool IsInTurn)>(WaitTimeout));
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
             var intake = new ClientIntake(client, usesThreadPool: true);
             var command = PendingCommand.Of(new Get("k"), TestActor);
             var caller = SocketThread.Run(() => SocketThread.Turn(() => intake.Add(command)));
-            Assert.NotEqual(caller, ExpectMsg<Thread>(Patience).ManagedThreadId);
+            Assert.NotEqual(caller, ExpectMsg<Thread>(WaitTimeout).ManagedThreadId);
         }
     }
 
@@ -106,9 +106,9 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
         AwaitAssert(() =>
         {
             caller.Tell(Where.Instance);
-            var told = ReceiveN(2, Patience);
+            var told = ReceiveN(2, WaitTimeout);
             Assert.Equal((told.OfType<Thread>().Single(), caller), told.OfType<(Thread, IActorRef)>().Single());
-        }, Patience);
+        }, WaitTimeout);
     }
 
     [Fact]
@@ -125,7 +125,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
                 SocketThread.Call(() => first.Tell(Where.Instance, TestActor));
                 SocketThread.Turn(() => second.Tell(Where.Instance, TestActor));
             });
-            Assert.Equal([socket, socket], ReceiveN(2, Patience).Cast<Thread>().Select(static thread => thread.ManagedThreadId));
+            Assert.Equal([socket, socket], ReceiveN(2, WaitTimeout).Cast<Thread>().Select(static thread => thread.ManagedThreadId));
         }, TimeSpan.FromSeconds(10), TimeSpan.FromMilliseconds(10));
     }
 
@@ -148,7 +148,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
         for (var count = 0; count < 100; count++)
         {
             SocketThread.Run(() => SocketThread.Turn(() => first.Tell(Where.Instance, TestActor)));
-            Assert.Equal("paxi roles", ExpectMsg<Thread>(Patience).Name);
+            Assert.Equal("paxi roles", ExpectMsg<Thread>(WaitTimeout).Name);
         }
     }
 
@@ -159,7 +159,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
         for (var count = 0; count < 100; count++)
         {
             actor.Tell(Where.Instance, TestActor);
-            var thread = ExpectMsg<Thread>(Patience);
+            var thread = ExpectMsg<Thread>(WaitTimeout);
             Assert.Equal("paxi roles", thread.Name);
             Assert.False(thread.IsThreadPoolThread);
         }
@@ -184,8 +184,8 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
             Thread.Sleep(60);
             TestActor.Tell(Thread.CurrentThread);
         });
-        var thread = ExpectMsg<Thread>(Patience);
-        counted.FishForMessage(message => message == thread, Patience);
+        var thread = ExpectMsg<Thread>(WaitTimeout);
+        counted.FishForMessage(message => message == thread, WaitTimeout);
     }
 
     [Fact]
@@ -193,7 +193,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     {
         var actor = Sys.ActorOf(Props.Create(static () => new Witness()).WithDispatcher(Remoting));
         actor.Tell(Where.Instance, TestActor);
-        Assert.True(ExpectMsg<Thread>(Patience).IsThreadPoolThread);
+        Assert.True(ExpectMsg<Thread>(WaitTimeout).IsThreadPoolThread);
     }
 
     /// <summary>Sockets and others at the same time: each message once, those of a sender in their order, and never two actors at work.</summary>
@@ -235,7 +235,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
         var next = new int[senders];
         for (var count = 0; count < senders * messages; count++)
         {
-            var got = ExpectMsg<Numbered>(Patience);
+            var got = ExpectMsg<Numbered>(WaitTimeout);
             Assert.Equal(next[got.Sender]++, got.Number);
         }
 
@@ -251,7 +251,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
         var pong = Sys.ActorOf(Props.Create(() => new Rally(TestActor)).WithDispatcher(Roles));
         // Two actors that answer each other for long: a socket's thread has other work.
         var socket = SocketThread.Run(() => SocketThread.Turn(() => ping.Tell(new Ball(rallies, []), pong)));
-        var threads = ExpectMsg<Ball>(Patience).Threads;
+        var threads = ExpectMsg<Ball>(WaitTimeout).Threads;
         Assert.Equal(rallies + 1, threads.Count);
         Assert.InRange(threads.Count(thread => thread == socket), 0, 64);
         Assert.NotEqual(socket, threads[^1]);
@@ -262,15 +262,15 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
     {
         var first = Sys.ActorOf(Props.Create(static () => new Witness()).WithDispatcher(Roles));
         first.Tell(Where.Instance, TestActor);
-        var thread = ExpectMsg<Thread>(Patience);
+        var thread = ExpectMsg<Thread>(WaitTimeout);
         Watch(first);
         Sys.Stop(first);
-        ExpectTerminated(first, Patience);
-        Assert.True(thread.Join(Patience));
+        ExpectTerminated(first, WaitTimeout);
+        Assert.True(thread.Join(WaitTimeout));
 
         var second = Sys.ActorOf(Props.Create(static () => new Witness()).WithDispatcher(Roles));
         second.Tell(Where.Instance, TestActor);
-        var other = ExpectMsg<Thread>(Patience);
+        var other = ExpectMsg<Thread>(WaitTimeout);
         Assert.NotSame(thread, other);
         Assert.Equal("paxi roles", other.Name);
     }
@@ -284,7 +284,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
             SocketThread.Run(() => SocketThread.Turn(() => actor.Tell(Fail.Instance, TestActor)));
             actor.Tell(Fail.Instance, TestActor);
             actor.Tell(Where.Instance, TestActor);
-            ExpectMsg<Thread>(Patience);
+            ExpectMsg<Thread>(WaitTimeout);
         }
     }
 
@@ -302,7 +302,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
             Ambient.Value = "the caller's";
             intake.Add(command);
         });
-        return [.. ReceiveN(2, Patience).Cast<Seen>().Select(static seen => (seen.IsInCall, seen.Ambient))];
+        return [.. ReceiveN(2, WaitTimeout).Cast<Seen>().Select(static seen => (seen.IsInCall, seen.Ambient))];
     }
 
     private sealed record Seen(bool IsInCall, string? Ambient);

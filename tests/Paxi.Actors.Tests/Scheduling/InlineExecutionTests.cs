@@ -7,7 +7,7 @@ namespace Paxi.Actors.Tests.Scheduling;
 /// <summary>Work that a socket's thread does itself.</summary>
 public sealed class InlineExecutionTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public void Inline_execution_is_local_to_a_thread_and_ends_with_its_work()
@@ -69,7 +69,7 @@ public sealed class InlineExecutionTests
             }
         }));
 
-        Assert.True(all.Wait(Patience));
+        Assert.True(all.Wait(WaitTimeout));
         // The piece that brought them forth is one of the turn.
         Assert.Equal(InlineExecution.MaxItems - 1, threads.Count(piece => piece.Thread == socket && !piece.IsPool));
         Assert.Equal(pieces - InlineExecution.MaxItems + 1, threads.Count(static piece => piece.IsPool));
@@ -89,7 +89,7 @@ public sealed class InlineExecutionTests
             }));
             SocketThread.Turn(() => again = true);
         });
-        Assert.True(rest.Wait(Patience));
+        Assert.True(rest.Wait(WaitTimeout));
         Assert.True(again);
     }
 }

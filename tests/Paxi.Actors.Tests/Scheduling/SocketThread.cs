@@ -6,7 +6,7 @@ namespace Paxi.Actors.Tests.Scheduling;
 /// <summary>A thread that brings work, as those that wait for sockets do.</summary>
 internal static class SocketThread
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Does the work in a turn of the present thread, as its first piece or as a further one.</summary>
     public static void Turn(Action work) => InlineExecution.Run(new Piece(work));
@@ -32,7 +32,7 @@ internal static class SocketThread
         })
         { Name = "a socket's", IsBackground = true };
         thread.Start();
-        Xunit.Assert.True(thread.Join(Patience), $"not done within {Patience.TotalSeconds} s");
+        Xunit.Assert.True(thread.Join(WaitTimeout), $"not done within {WaitTimeout.TotalSeconds} s");
         return fault is null ? thread.ManagedThreadId : throw new InvalidOperationException($"on the socket's thread: {fault.Message}", fault);
     }
 

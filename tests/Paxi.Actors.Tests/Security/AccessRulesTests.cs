@@ -23,7 +23,7 @@ public sealed class AccessRulesTests : IDisposable
 
         Assert.False(rules.IsOn);
         Assert.Null(rules.OwnToken);
-        Assert.Equal(Rights.All, rules.Identify("any", null)?.Rights);
+        Assert.Equal(Permissions.All, rules.Identify("any", null)?.Permissions);
     }
 
     [Fact]
@@ -40,10 +40,10 @@ public sealed class AccessRulesTests : IDisposable
             """);
 
         rules.RequireTokens();
-        Assert.Equal(new Caller("a", Rights.Read | Rights.Write | Rights.Faults), rules.Identify("first", null));
-        Assert.Equal(new Caller("b", Rights.Read), rules.Identify("second", null));
-        Assert.Equal(new Caller("c", Rights.All), rules.Identify("third", null));
-        Assert.Equal(new Caller("anonymous", Rights.Read), rules.Identify(null, null));
+        Assert.Equal(new Caller("a", Permissions.Read | Permissions.Write | Permissions.Faults), rules.Identify("first", null));
+        Assert.Equal(new Caller("b", Permissions.Read), rules.Identify("second", null));
+        Assert.Equal(new Caller("c", Permissions.All), rules.Identify("third", null));
+        Assert.Equal(new Caller("anonymous", Permissions.Read), rules.Identify(null, null));
         Assert.Null(rules.Identify("firs", null));
     }
 
@@ -136,7 +136,7 @@ public sealed class AccessRulesTests : IDisposable
             try
             {
                 var rules = Read($"users.a {{\nmay = [write]\ncertificate = c\n{Entries(1)}\n}}\n{(round % 2 == 0 ? "" : Entries(2))}\n");
-                Assert.True(!rules.IsOn || (rules.Identify("", null)?.Rights == Rights.None && rules.Identify("x", null) is null));
+                Assert.True(!rules.IsOn || (rules.Identify("", null)?.Permissions == Permissions.None && rules.Identify("x", null) is null));
                 taken++;
             }
             catch (ConfigurationException fault)

@@ -57,7 +57,7 @@ public sealed class OpenReplicaTests
             var keeping = AccessMark.KeepCompletionAsync(settings, settings.Ids[0], first, Assert.Fail);
             Assert.True(first.AllowsOpen("b"));
             first.SetVoters(static () => []);
-            await keeping.WaitAsync(SecureNode.Patience);
+            await keeping.WaitAsync(SecureNode.WaitTimeout);
 
             _ = AccessMark.KeepCompletionAsync(settings, settings.Ids[0], second, Assert.Fail);
             Assert.False(second.AllowsOpen("b"));
@@ -96,7 +96,7 @@ public sealed class OpenReplicaTests
         check.Hear(new AkkaHandshake(address, 7, ""), new PeerInfo(1, 1, IsClient: false));
 
         Assert.False(check.Allows());
-        await probed.Task.WaitAsync(SecureNode.Patience);
+        await probed.Task.WaitAsync(SecureNode.WaitTimeout);
         Assert.Equal(isAllowed, check.Allows());
     }
 
@@ -112,7 +112,7 @@ public sealed class OpenReplicaTests
         await using var open = new SecureNode(tls, SecureNode.Akkas, ports, 1).WithReplica();
 
         var failure = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => PaxiExtension.Get(open.System).WhenReadyAsync().WaitAsync(SecureNode.Patience));
+            () => PaxiExtension.Get(open.System).WhenReadyAsync().WaitAsync(SecureNode.WaitTimeout));
         Assert.Contains("has access control", failure.Message, StringComparison.Ordinal);
     }
 
@@ -134,7 +134,7 @@ public sealed class OpenReplicaTests
             }
             """, ports, 1).WithReplica();
         var client = PaxiExtension.Get(open.System).Client;
-        var write = new Set("k", new byte[1]) { Timeout = SecureNode.Patience };
+        var write = new Set("k", new byte[1]) { Timeout = SecureNode.WaitTimeout };
         Assert.Equal(Outcome.Done, (await client.SendAsync(write)).Outcome);
 
         RemoteAccess.Of(guarded.System).Control.Replicas.Complete();

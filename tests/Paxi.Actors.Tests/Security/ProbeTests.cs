@@ -21,7 +21,7 @@ public sealed class ProbeTests
         await using var node = new SecureNode(null, Rules).WithReplica(protocol);
         foreach (var key in (string[])["paxi/health", "revisions"])
         {
-            var write = new Set(key, new byte[] { 1 }) { Timeout = SecureNode.Patience };
+            var write = new Set(key, new byte[] { 1 }) { Timeout = SecureNode.WaitTimeout };
             Assert.Null((await PaxiExtension.Get(node.System).Client.SendAsync(write)).Error);
         }
 

@@ -22,7 +22,7 @@ internal sealed class SecureNode : IAsyncDisposable
 {
     public const string Akkas = "akka.remote.dot-netty.tcp.transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\"";
 
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly ConcurrentQueue<string> _lines = new();
 
@@ -128,7 +128,7 @@ internal sealed class RawPeer(Stream stream) : IDisposable
 
     public static async Task<RawPeer> AcceptAsync(TcpListener listener, PaxiTlsOptions tls)
     {
-        var secure = new SslStream(new NetworkStream(await listener.AcceptSocketAsync().WaitAsync(SecureNode.Patience), ownsSocket: true));
+        var secure = new SslStream(new NetworkStream(await listener.AcceptSocketAsync().WaitAsync(SecureNode.WaitTimeout), ownsSocket: true));
         await secure.AuthenticateAsServerAsync(TestAuthority.Files(tls).ServerOptions(requireClientCertificate: true));
         return new RawPeer(secure);
     }
@@ -157,7 +157,7 @@ internal sealed class RawPeer(Stream stream) : IDisposable
     /// <summary>Null at the end.</summary>
     public async Task<byte[]?> ReadAsync()
     {
-        using var patience = new CancellationTokenSource(SecureNode.Patience);
+        using var patience = new CancellationTokenSource(SecureNode.WaitTimeout);
         try
         {
             var header = new byte[FrameReader.HeaderBytes];

@@ -139,7 +139,7 @@ public sealed class TlsTests : IDisposable
     {
         await using var node = new SecureNode(_authority.Issue("a")).WithReplica();
         await using var client = node.Connect(_authority.Issue("old", isExpired: true));
-        using var patience = new CancellationTokenSource(SecureNode.Patience);
+        using var patience = new CancellationTokenSource(SecureNode.WaitTimeout);
         Reply reply;
         do
         {

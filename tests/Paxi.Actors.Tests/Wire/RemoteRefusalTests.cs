@@ -19,7 +19,7 @@ public sealed class RemoteRefusalTests
         akka.actor.serializers.json = "Akka.Serialization.NewtonSoftJsonSerializer, Akka"
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
     private static readonly ClientRefusal Proper = new(1, 2, RefusalReason.Overloaded, null);
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class RemoteRefusalTests
         await using var peer = new RemoteNode(Json);
         node.System.ActorOf(Props.Create<Echo>(), "echo");
         var echo = peer.At(node.Address, "echo");
-        Assert.Equal(Proper, await echo.Ask<object>(Proper, Patience));
+        Assert.Equal(Proper, await echo.Ask<object>(Proper, WaitTimeout));
         var measured = 0L;
         using var listener = Listen(value => Interlocked.Add(ref measured, value));
 
@@ -40,7 +40,7 @@ public sealed class RemoteRefusalTests
         }
 
         // Behind them on the same association, in order.
-        Assert.Equal(Proper, await echo.Ask<object>(Proper, Patience));
+        Assert.Equal(Proper, await echo.Ask<object>(Proper, WaitTimeout));
         Assert.Equal(sent, node.Refused);
         Assert.True(Interlocked.Read(ref measured) >= sent);
         Assert.Equal(0, Foreign.Revived);
@@ -60,7 +60,7 @@ public sealed class RemoteRefusalTests
         node.System.ActorOf(Props.Create<Echo>(), "echo");
         var echo = peer.At(node.Address, "echo");
         echo.Tell(new Foreign());
-        Assert.Equal(Proper, await echo.Ask<object>(Proper, Patience));
+        Assert.Equal(Proper, await echo.Ask<object>(Proper, WaitTimeout));
         Assert.Equal(0, node.Refused);
     }
 
@@ -74,7 +74,7 @@ public sealed class RemoteRefusalTests
         }
 
         Assert.Equal(10_000, node.Refused);
-        await node.System.ActorSelection("/user/ear").ResolveOne(Patience);
+        await node.System.ActorSelection("/user/ear").ResolveOne(WaitTimeout);
         Assert.InRange(node.RefusalLines.Count, Refusals.MaxKinds, Refusals.MaxKinds + 1);
         Assert.All(node.RefusalLines, line => Assert.DoesNotContain('\n', line));
     }
@@ -88,12 +88,12 @@ public sealed class RemoteRefusalTests
             """);
         node.System.ActorOf(Props.Create<Echo>(), "echo");
         var echo = peer.At(node.Address, "echo");
-        Assert.Equal(Proper, await echo.Ask<object>(Proper, Patience));
+        Assert.Equal(Proper, await echo.Ask<object>(Proper, WaitTimeout));
 
         // The child lives at the peer's name for it, if at all.
         var remote = peer.System.ActorOf(Props.Create<Echo>().WithDeploy(Deploy.None.WithScope(new RemoteScope(node.Address))), "intruder");
         await Assert.ThrowsAsync<AskTimeoutException>(() => remote.Ask<object>(Proper, TimeSpan.FromSeconds(1)));
-        Assert.Equal(Proper, await echo.Ask<object>(Proper, Patience));
+        Assert.Equal(Proper, await echo.Ask<object>(Proper, WaitTimeout));
         Assert.True(node.Refused > 0);
     }
 
@@ -105,7 +105,7 @@ public sealed class RemoteRefusalTests
         node.System.ActorOf(Props.Create<Echo>(), "echo");
         var echo = peer.At(node.Address, "echo");
         var done = new FaultInjected(new SlowFault(new ReplicaId(1, 2), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2)));
-        Assert.Equal(done, await echo.Ask<object>(done, Patience));
+        Assert.Equal(done, await echo.Ask<object>(done, WaitTimeout));
 
         // An order passes to where admin is on, and not back to where it is off.
         await Assert.ThrowsAsync<AskTimeoutException>(() => echo.Ask<object>(new InjectFault(done.Fault), TimeSpan.FromSeconds(1)));
@@ -122,7 +122,7 @@ public sealed class RemoteRefusalTests
         await using var peer = new RemoteNode();
         node.System.ActorOf(Props.Create<Echo>(), "echo");
         var echo = peer.At(node.Address, "echo");
-        Assert.Equal(Proper, await echo.Ask<object>(Proper, Patience));
+        Assert.Equal(Proper, await echo.Ask<object>(Proper, WaitTimeout));
         var random = new Random(seed);
         for (var connection = 0; connection < 20; connection++)
         {
@@ -139,9 +139,9 @@ public sealed class RemoteRefusalTests
             await client.GetStream().WriteAsync(garbage);
         }
 
-        Assert.Equal(Proper, await echo.Ask<object>(Proper, Patience));
+        Assert.Equal(Proper, await echo.Ask<object>(Proper, WaitTimeout));
         await using var other = new RemoteNode();
-        Assert.Equal(Proper, await other.At(node.Address, "echo").Ask<object>(Proper, Patience));
+        Assert.Equal(Proper, await other.At(node.Address, "echo").Ask<object>(Proper, WaitTimeout));
     }
 
     [Fact]
@@ -153,12 +153,12 @@ public sealed class RemoteRefusalTests
             """;
         await using var first = new RemoteNode(cluster);
         await using var second = new RemoteNode(cluster);
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         await Cluster.Get(first.System).JoinAsync(first.Address, limit.Token);
         await Cluster.Get(second.System).JoinAsync(first.Address, limit.Token);
         first.System.ActorOf(Props.Create<Echo>(), "echo");
         var envelope = new Envelope(WireSamples.One, 7, [new ForwardRefusal(Proper)]);
-        var answer = await second.At(first.Address, "echo").Ask<Envelope>(envelope, Patience);
+        var answer = await second.At(first.Address, "echo").Ask<Envelope>(envelope, WaitTimeout);
         Assert.Equal(WireSamples.Text(envelope), WireSamples.Text(answer));
         await Cluster.Get(second.System).LeaveAsync(limit.Token);
         Assert.Equal(0, first.Refused + second.Refused);

@@ -31,7 +31,7 @@ internal static class WireSamples
         var registry = new WireRegistry();
         GatewayWire.Register(registry);
         DetectorWire.Register(registry);
-        ConsentNote.Register(registry);
+        LevelAgreementNote.Register(registry);
         RefusalWire.Register(registry);
         registry.RegisterCold<EveryField>(KernelRoles.Gateway);
         return registry;
@@ -79,8 +79,8 @@ internal static class WireSamples
                 traces,
                 new Heartbeat(Two, Top, long.MaxValue),
                 new HeartbeatAck(Two, Ballot.Zero, 0),
-                new ConsentNote(Two, Consent.GivenByAll, true),
-                new LevelNote(Two, Consent.Given, true, FeatureLevel.Retention),
+                new LevelAgreementNote(Two, LevelAgreement.GivenByAll, true),
+                new LevelNote(Two, LevelAgreement.Given, true, FeatureLevel.Retention),
                 new RefusalQuery(Two, "group 1", 0, long.MaxValue),
                 new RefusalReport(Two, "", ulong.MaxValue, 0, 1, long.MaxValue, true, [new(2, [1]), new(3, [0, 128])]) { Source = One },
                 new SnapshotWish(Two, "", long.MaxValue),

@@ -60,7 +60,7 @@ internal sealed class Application(IHost host) : IAsyncDisposable
     }
 
     public async Task<IReadOnlyList<T>> RunAsync<T>(Source<T, NotUsed> query) =>
-        await query.RunWith(Sink.Seq<T>(), System).WaitAsync(Eventually.Patience);
+        await query.RunWith(Sink.Seq<T>(), System).WaitAsync(Eventually.WaitTimeout);
 
     public Task<IReadOnlyList<EventEnvelope>> TaggedAsync(string tag, Offset? offset = null) =>
         RunAsync(Queries.CurrentEventsByTag(tag, offset ?? Offset.NoOffset()));
@@ -70,11 +70,11 @@ internal sealed class Application(IHost host) : IAsyncDisposable
     {
         var subscriber = new RequestsOne<T>();
         query.RunWith(Sink.FromSubscriber(subscriber), System);
-        return Task.WhenAll(subscriber.Element.Task, subscriber.End.Task).WaitAsync(Eventually.Patience);
+        return Task.WhenAll(subscriber.Element.Task, subscriber.End.Task).WaitAsync(Eventually.WaitTimeout);
     }
 
     public Task<object> AskSnapshotStoreAsync(object request) =>
-        Plugins.SnapshotStoreFor("").Ask(request, Eventually.Patience);
+        Plugins.SnapshotStoreFor("").Ask(request, Eventually.WaitTimeout);
 
     public async ValueTask DisposeAsync()
     {

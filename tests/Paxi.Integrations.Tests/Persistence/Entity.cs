@@ -25,7 +25,7 @@ internal sealed class Entity
 
     public async Task<T> ExpectAsync<T>()
     {
-        var outcome = await _outcomes.Reader.ReadAsync().AsTask().WaitAsync(Eventually.Patience);
+        var outcome = await _outcomes.Reader.ReadAsync().AsTask().WaitAsync(Eventually.WaitTimeout);
         Assert.True(outcome is T, $"Expected {typeof(T).Name}, but got {outcome}");
         return (T)outcome;
     }

@@ -44,7 +44,7 @@ public sealed class HoconTests(PluginFixture fixture) : IAsyncLifetime
 
         var events = await system.ReadJournalFor<PaxiReadJournal>(PaxiReadJournal.Identifier)
             .CurrentEventsByPersistenceId("hocon", 0, long.MaxValue)
-            .RunWith(Sink.Seq<EventEnvelope>(), system).WaitAsync(Eventually.Patience);
+            .RunWith(Sink.Seq<EventEnvelope>(), system).WaitAsync(Eventually.WaitTimeout);
         Assert.Equal(["a", "b"], events.Select(static envelope => envelope.Event));
         Assert.Equal("snapshot:1:s 2:b highest:2", await fixture.App.ReplayAsync("hocon"));
     }

@@ -30,7 +30,7 @@ public sealed class HostedClientTests(PluginFixture fixture)
         IActorRef client;
         await using (var app = await Application.StartAsync(akka => akka
             .WithPaxiClient(ConnectionString).WithRemoting("127.0.0.1", 0).WithPaxiPersistence()
-            .WithPaxiLease(new PaxiLeaseOption { OperationTimeout = Eventually.Patience }), "not used"))
+            .WithPaxiLease(new PaxiLeaseOption { OperationTimeout = Eventually.WaitTimeout }), "not used"))
         {
             Assert.Null((await SetAsync(app)).Error);
             await (await app.RecoverAsync("hosted")).PersistAsync("a");
@@ -38,7 +38,7 @@ public sealed class HostedClientTests(PluginFixture fixture)
             client = PaxiExtension.Get(app.System).Client.Actor;
         }
 
-        await ((ActorRefWithCell)client).Underlying.System.WhenTerminated.WaitAsync(Eventually.Patience);
+        await ((ActorRefWithCell)client).Underlying.System.WhenTerminated.WaitAsync(Eventually.WaitTimeout);
     }
 
     [Fact]
@@ -101,5 +101,5 @@ public sealed class HostedClientTests(PluginFixture fixture)
         new() { Addresses = [new(new(1, 1), address)], Settings = "client.timeout = 60s" };
 
     private static Task<Reply> SetAsync(Application app) =>
-        ActorRegistry.For(app.System).Get<PaxiClient>().Ask<Reply>(new Set("hosted", "v"), Eventually.Patience);
+        ActorRegistry.For(app.System).Get<PaxiClient>().Ask<Reply>(new Set("hosted", "v"), Eventually.WaitTimeout);
 }

@@ -127,7 +127,7 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
         var failed = await second.PersistEach(isRejected ? new Unserializable() : "x", "y")
             .ExpectAsync<Entity.Failed>();
         Assert.Contains("Another writer", failed.Cause.Message, StringComparison.Ordinal);
-        await second.Actor.WatchAsync().WaitAsync(Eventually.Patience);
+        await second.Actor.WatchAsync().WaitAsync(Eventually.WaitTimeout);
         await first.PersistAsync("b");
         Assert.Equal("2:b highest:2", await App.ReplayAsync(_id));
     }
@@ -229,9 +229,9 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
         fixture.Line.OnSend = (sent, cancellation) => _ = sent is Conditional && watching.TrySetResult(cancellation);
         var query = App.Queries.EventsByPersistenceId(_id, 0, long.MaxValue).Select(static one => one.Event)
             .RunWith(Sink.First<object>(), App.System);
-        var token = await watching.Task.WaitAsync(Eventually.Patience);
+        var token = await watching.Task.WaitAsync(Eventually.WaitTimeout);
         await (await App.RecoverAsync(_id)).PersistAsync("a");
-        Assert.Equal("a", await query.WaitAsync(Eventually.Patience));
+        Assert.Equal("a", await query.WaitAsync(Eventually.WaitTimeout));
         await Eventually.TrueAsync(() => token.IsCancellationRequested);
     }
 
@@ -253,7 +253,7 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
             }
 
             return $"{envelope.SequenceNr}:{envelope.Event}";
-        }).RunWith(Sink.Seq<string>(), App.System).WaitAsync(Eventually.Patience);
+        }).RunWith(Sink.Seq<string>(), App.System).WaitAsync(Eventually.WaitTimeout);
         Assert.Equal("2:b 3:c 4:d-v2 4:e-v2", string.Join(' ', seen));
         Assert.Equal("1:a 2:b 3:c 4:d-v2 4:e-v2 5:f highest:5", await App.ReplayAsync(_id));
     }

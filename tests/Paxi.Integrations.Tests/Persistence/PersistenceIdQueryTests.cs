@@ -54,7 +54,7 @@ public sealed class PersistenceIdQueryTests(PluginFixture fixture) : IAsyncLifet
     [Fact]
     public async Task ALiveQueryReportsEachIdOnceAlsoAcrossACompaction()
     {
-        using var timeout = new CancellationTokenSource(Eventually.Patience);
+        using var timeout = new CancellationTokenSource(Eventually.WaitTimeout);
         await using var ids = new PersistenceIdList(_line, _root).ReadAsync(isLive: true, timeout.Token)
             .GetAsyncEnumerator();
         string[] names = ["a", "b", "c", new('x', 800), "d", "e"];

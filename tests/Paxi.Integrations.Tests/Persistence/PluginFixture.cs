@@ -36,7 +36,7 @@ public sealed class PluginFixture : IAsyncLifetime
         App = await Application.StartAsync(akka => akka.WithPaxiPersistence(new PaxiPersistenceOptions
         {
             Client = Line,
-            StartupTimeout = Eventually.Patience,
+            StartupTimeout = Eventually.WaitTimeout,
             ConfigureJournal = journal => journal.AddEventAdapter<Adapter>("words", [typeof(Words)]),
         }));
     }
@@ -61,7 +61,7 @@ public sealed class PluginFixture : IAsyncLifetime
     {
         var held = new TaskCompletionSource<Command>(TaskCreationOptions.RunContinuationsAsynchronously);
         Line.Intercept = command => matches(command) && held.TrySetResult(command) ? Task.FromResult(Line.Lost) : null;
-        return held.Task.WaitAsync(Eventually.Patience);
+        return held.Task.WaitAsync(Eventually.WaitTimeout);
     }
 
     /// <summary>Runs an action before the next matching command is sent.</summary>

@@ -89,7 +89,7 @@ public sealed class StartupTests(PluginFixture fixture)
     {
         await using var replica = await PluginFixture.StartReplicaAsync("wpaxos");
         var line = new Line(replica.Client);
-        var options = new PaxiPersistenceOptions { Client = line, StartupTimeout = Eventually.Patience };
+        var options = new PaxiPersistenceOptions { Client = line, StartupTimeout = Eventually.WaitTimeout };
         var fault = await Assert.ThrowsAsync<ConfigurationException>(
             () => Application.StartAsync(akka => akka.WithPaxiPersistence(options)));
         Assert.Contains("total order", fault.Message, StringComparison.Ordinal);

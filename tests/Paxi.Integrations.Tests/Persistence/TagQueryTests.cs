@@ -336,7 +336,7 @@ public sealed class TagQueryTests(PluginFixture fixture) : IDisposable
         {
             Replicas = { ["1.1"] = replica.Address },
             Token = "t",
-            Timeout = Eventually.Patience,
+            Timeout = Eventually.WaitTimeout,
         }.Connect();
         await using var app = await StartAsync(client);
         var (ids, live) = (app.Queries.PersistenceIds().Take(1), app.Queries.EventsByTag(_tag, null).Take(2));

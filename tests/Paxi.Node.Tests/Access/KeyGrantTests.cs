@@ -31,7 +31,7 @@ public sealed class KeyGrantTests
     public void A_written_entry_is_read_as_the_same_bytes() =>
         RangesOf(Gen.OneOf(Gen.Byte, OneOf(" \t\n\"\\${}#/"u8.ToArray())), 4).ForAll(300, static range =>
         {
-            var user = Read($"keys = [{KeyGrantsSetting.Write(new KeyGrant(range, Rights.Read))}]");
+            var user = Read($"keys = [{KeyGrantsSetting.Write(new KeyGrant(range, Permissions.Read))}]");
             Assert.Equal(range, Assert.Single(user.Keys.Readable.Ranges));
             Assert.Empty(user.Keys.Writable.Ranges);
         });

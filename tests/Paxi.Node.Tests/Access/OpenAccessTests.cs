@@ -45,6 +45,6 @@ public sealed class OpenAccessTests(RestFixture server) : IClassFixture<RestFixt
     {
         var context = new DefaultHttpContext { Connection = { RemoteIpAddress = IPAddress.Parse(source) } };
 
-        Assert.Equal(isForbidden, LocalCallers.WhyForbidden(context, AccessRules.Off, Rights.Members) is not null);
+        Assert.Equal(isForbidden, LocalCallers.WhyForbidden(context, AccessRules.Off, Permissions.Members) is not null);
     }
 }

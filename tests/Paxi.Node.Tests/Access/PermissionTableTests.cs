@@ -37,7 +37,7 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
             .Except(Operations.Client.Select(static row => row.Command.GetType())));
         Assert.Empty(Enum.GetValues<Route>().Except(Operations.Rest.Select(static row => row.Route)));
         Assert.Equal(Methods.Keys.Order(), Operations.Etcd.Select(static row => row.Method).Distinct().Order());
-        Assert.NotNull(new CommandAccess(new Caller("app", Rights.All & ~Rights.Replicate)).Check(new NewCommand()));
+        Assert.NotNull(new CommandAccess(new Caller("app", Permissions.All & ~Permissions.Replicate)).Check(new NewCommand()));
     }
 
     [Fact]

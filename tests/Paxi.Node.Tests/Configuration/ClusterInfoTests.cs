@@ -32,7 +32,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
             (string Key, string Value)[] tuned =
             [
                 ("algorithm", algorithm), ("client.timeout", $"{random.Next(5, 60)}s"), ("sessions.max", $"{random.Next(100, 9999)}"),
-                .. protocol.Settings.Drawn.Select(pair => (protocol.Settings.PathOf(pair.Key), pair.Value[random.Next(pair.Value.Count)])),
+                .. protocol.Settings.Sampled.Select(pair => (protocol.Settings.PathOf(pair.Key), pair.Value[random.Next(pair.Value.Count)])),
             ];
             var file = LoadPaxi(string.Join('\n', tuned.Select(static pair => $"{pair.Key} = {pair.Value}")));
             var sent = Told() with { Settings = SharedSettings.Of(file, protocol.Settings.Name) };

@@ -288,9 +288,9 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
                 AdminOperation.ChangeQuota => Route.ChangeQuota,
                 _ => Route.ChangeMembers,
             };
-            Assert.All([Rights.Read, Rights.Write, Rights.Members, Rights.Faults, Rights.Monitor], held => Assert.Equal(
-                (Routes.AnyOf(route, "GET") & held) != Rights.None,
-                new Caller("user", held).May(AdminWire.RightsFor(operation)!.Value)));
+            Assert.All([Permissions.Read, Permissions.Write, Permissions.Members, Permissions.Faults, Permissions.Monitor], held => Assert.Equal(
+                (Routes.AnyOf(route, "GET") & held) != Permissions.None,
+                new Caller("user", held).May(AdminWire.PermissionsFor(operation)!.Value)));
         }
     }
 

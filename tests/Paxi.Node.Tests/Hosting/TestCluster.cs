@@ -16,10 +16,10 @@ internal sealed class TestCluster : IAsyncDisposable
 {
     private const string Defaults = " admin = on\n";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
 
     private readonly SortedDictionary<int, ReplicaNode> _nodes = [];
-    private readonly HttpClient _http = new() { Timeout = Patience };
+    private readonly HttpClient _http = new() { Timeout = WaitTimeout };
     private bool _hasBootstrapped;
 
     /// <param name="zoneSize">The nodes fill one zone after another.</param>
@@ -85,9 +85,9 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Waits until the node's cluster exists. The node's access rules do not apply.</summary>
     public async Task BootstrapAsync(ReplicaNode node)
     {
-        var replica = await node.System.ActorSelection("/user/replica").ResolveOne(Patience);
+        var replica = await node.System.ActorSelection("/user/replica").ResolveOne(WaitTimeout);
         var outcome = await BootstrapCall.RunAsync(
-            new ReplicaAdmin(replica, Patience).BootstrapAsync, Patience, CancellationToken.None);
+            new ReplicaAdmin(replica, WaitTimeout).BootstrapAsync, WaitTimeout, CancellationToken.None);
         Assert.True(outcome.Exists, $"{outcome.Problem}\n{Console}");
     }
 
@@ -120,7 +120,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public Task<string> GetAsync(int node, string path) => _http.GetStringAsync(Place(node, path));
 
     /// <summary>Waits for a condition. After a timeout, fails with each node's last view and with the log.</summary>
-    public Task UntilAsync(string what, Func<Task<bool>> isSo) => new Polling(Patience)
+    public Task UntilAsync(string what, Func<Task<bool>> isSo) => new Polling(WaitTimeout)
     {
         // A node has 2 s to answer a query, which a busy machine can exceed.
         Ignores = static fault => fault is Akka.Actor.AskTimeoutException,

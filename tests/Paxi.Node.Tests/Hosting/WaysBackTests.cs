@@ -165,7 +165,7 @@ public sealed class WaysBackTests(ITestOutputHelper output) : IAsyncLifetime
         for (var rounds = _random.Next(1, 4); rounds > 0; rounds--)
         {
             await Task.WhenAll(WriteAsync(client, "app/a"), WriteAsync(client, "app/b"));
-            await using var held = await client.AcquireLockAsync("app/job").WaitAsync(Eventually.Patience);
+            await using var held = await client.AcquireLockAsync("app/job").WaitAsync(Eventually.WaitTimeout);
             Grow("app/job", held.Fence);
         }
 
@@ -184,7 +184,7 @@ public sealed class WaysBackTests(ITestOutputHelper output) : IAsyncLifetime
         var last = Grow(key, revision);
         try
         {
-            using var timeout = new CancellationTokenSource(Eventually.Patience);
+            using var timeout = new CancellationTokenSource(Eventually.WaitTimeout);
             var change = await client.WatchAsync(KeyRange.Of(key), last == 0 ? revision : last + 1, timeout.Token)
                 .FirstAsync(change => change.Revision >= revision);
             Assert.Equal((revision, value), (change.Revision, change.Entry?.Text));

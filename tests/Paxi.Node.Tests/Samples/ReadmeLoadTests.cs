@@ -16,7 +16,7 @@ namespace Paxi.Node.Tests.Samples;
 /// <summary>Replicas that are embedded as in the README, under a first real load.</summary>
 public sealed class ReadmeLoadTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
     [Trait("Category", "processes")]
@@ -30,24 +30,24 @@ public sealed class ReadmeLoadTests
         var hosts = ids.Select((id, index) => Build(id, addresses, ports[index], settings)).ToArray();
         try
         {
-            await Task.WhenAll(hosts.Select(host => host.StartAsync())).WaitAsync(Patience);
+            await Task.WhenAll(hosts.Select(host => host.StartAsync())).WaitAsync(WaitTimeout);
             var systems = hosts.Select(host => host.Services.GetRequiredService<ActorSystem>());
             var clients = systems.Select(system => PaxiExtension.Get(system).Client).ToArray();
             foreach (var client in clients)
             {
                 var value = new byte[300_000];
                 Random.Shared.NextBytes(value);
-                await client.SetAsync("large", value).WaitAsync(Patience);
-                Assert.True((await clients[0].GetAsync("large").WaitAsync(Patience))!.Value.Span.SequenceEqual(value));
+                await client.SetAsync("large", value).WaitAsync(WaitTimeout);
+                Assert.True((await clients[0].GetAsync("large").WaitAsync(WaitTimeout))!.Value.Span.SequenceEqual(value));
             }
 
             var sets = Enumerable.Range(0, 2000).Select(key => clients[1].SendAsync(new Set($"key-{key}", new byte[1000])));
-            var replies = await Task.WhenAll(sets).WaitAsync(Patience);
+            var replies = await Task.WhenAll(sets).WaitAsync(WaitTimeout);
             Assert.All(replies, reply => Assert.Equal((Outcome.Done, null), (reply.Outcome, reply.Error)));
         }
         finally
         {
-            await Task.WhenAll(hosts.Select(host => host.StopAsync())).WaitAsync(Patience);
+            await Task.WhenAll(hosts.Select(host => host.StopAsync())).WaitAsync(WaitTimeout);
             Array.ForEach(hosts, host => host.Dispose());
         }
     }

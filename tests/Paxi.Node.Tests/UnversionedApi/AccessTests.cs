@@ -22,7 +22,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
     private static readonly string[] Users = ["none", "read", "write", "members", "faults", "monitor", "replicate"];
 
     /// <summary>Every route, and the rights of which one lets it through.</summary>
-    private static readonly (string Method, string Target, string? Body, string Rights)[] Table =
+    private static readonly (string Method, string Target, string? Body, string Permissions)[] Table =
     [
         ("GET", "/k", null, "read"), ("GET", "/k?read=any", null, "read"), ("GET", "/status/", null, "read"),
         ("PUT", "/k", "v", "write"), ("POST", "/k", "v", "write"), ("DELETE", "/k", null, "write"),
@@ -84,7 +84,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
 
         // PermissionTableTests covers Route.Api, which needs a real store.
         Assert.Equal([Route.Api, Route.Health, Route.Page], Enum.GetValues<Route>().Except(covered));
-        Assert.Equal(Rights.None, Routes.AnyOf((Route)99, "GET"));
+        Assert.Equal(Permissions.None, Routes.AnyOf((Route)99, "GET"));
     }
 
     [Fact]

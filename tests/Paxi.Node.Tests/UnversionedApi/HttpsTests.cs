@@ -173,8 +173,8 @@ public sealed class HttpsTests(RestFixture server) : CommandLineSpec, IClassFixt
             Path.Combine(root.FullName, "hocon", "secure.hocon"), new SettingsOverrides { Authority = PathOf("ca"), Certificate = PathOf("replica") });
 
         using var replica = X509CertificateLoader.LoadCertificateFromFile(PathOf("replica"));
-        Assert.Equal(Rights.All, settings.Access.Identify(null, replica)?.Rights);
-        Assert.Equal(Rights.None, settings.Access.Anonymous.Rights);
+        Assert.Equal(Permissions.All, settings.Access.Identify(null, replica)?.Permissions);
+        Assert.Equal(Permissions.None, settings.Access.Anonymous.Permissions);
     }
 
     private HttpClient Client(string authority, string? certificate)

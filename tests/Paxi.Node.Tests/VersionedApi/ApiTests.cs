@@ -52,9 +52,9 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
     public async Task A_limited_user_renews_only_its_own_keys_while_the_voters_cannot_agree_on_scopes()
     {
         var api = await replicas.OfAsync("paxos");
-        var tenant = new Caller("tenant", Rights.None)
+        var tenant = new Caller("tenant", Permissions.None)
         {
-            Keys = new([new(KeyRange.Prefix("own/"), Rights.Read | Rights.Write)]),
+            Keys = new([new(KeyRange.Prefix("own/"), Permissions.Read | Permissions.Write)]),
         };
         var refusal = StoreRefusedException.Of(StoreFault.NotBegun, "a voter is down").Reply;
         using var seen = new InterceptedApi((command, cancellation) => command is StoreCommand { LeaseScope: not null }

@@ -27,7 +27,7 @@ public sealed class RepeatedAcquisitionTests(ApiReplicas replicas) : IClassFixtu
         await api.ExpectAsync(409, $"POST lock/same{Options}0");
         await api.ExpectAsync(409, $"POST lock/same{Options}&wait=50ms other");
         using var other = new InterceptedApi(api.Client.SendAsync, protocol == "paxos");
-        Assert.Equal("409", await other.SendAsync("POST", $"lock/same{Options}", new Caller("other", Rights.All)));
+        Assert.Equal("409", await other.SendAsync("POST", $"lock/same{Options}", new Caller("other", Permissions.All)));
 
         await api.ExpectAsync(200, "PUT lock/same", held.LockHeader);
         await api.ExpectAsync(204, "PUT kv/guarded v", held.LockHeader);

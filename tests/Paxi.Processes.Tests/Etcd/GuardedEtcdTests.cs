@@ -13,7 +13,7 @@ namespace Paxi.Processes.Tests.Etcd;
 /// <summary>What the shared cluster is not: a replica with TLS and access control, of a protocol without one log.</summary>
 public sealed class GuardedEtcdTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("paxi-etcd-").FullName;
     private readonly int[] _ports = FreePorts.Take(2);
@@ -44,7 +44,7 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
             }
             """);
         _replica = PaxiProcess.Start("up", "--config", file, "--etcd-port", $"{_ports[1]}");
-        using var patience = new CancellationTokenSource(Patience);
+        using var patience = new CancellationTokenSource(WaitTimeout);
         while (!_replica.Output.Contains($"clients of etcd are served at {Endpoint}"))
         {
             Assert.False(_replica.HasExited, string.Join('\n', _replica.Errors));
@@ -64,7 +64,7 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
     {
         using var channel = GrpcChannel.ForAddress(Endpoint, new GrpcChannelOptions { HttpHandler = Trusting() });
         await NoMethodIsOpenAsync(channel);
-        await RightsHoldAsync(new KV.KVClient(channel));
+        await PermissionsHoldAsync(new KV.KVClient(channel));
         using var http = new HttpClient(Trusting());
         Assert.Contains("etcdserver", await http.GetStringAsync(new Uri($"{Endpoint}/version")));
         await SingleKeysWorkAsync();
@@ -78,7 +78,7 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
         await new Cluster.ClusterClient(channel).MemberListAsync(new MemberListRequest(), As("both"));
         _replica.SendInterrupt();
         await FailsAsync(() => stream.ResponseStream.MoveNext(), StatusCode.Unavailable, "etcdserver: server stopped");
-        Assert.Equal(0, await _replica.ExitStatusAsync(Patience));
+        Assert.Equal(0, await _replica.ExitStatusAsync(WaitTimeout));
         Assert.All(_replica.Errors, static line => Assert.Contains("warning: refused 127.0.0.1 (etcd): ", line));
     }
 
@@ -123,7 +123,7 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
             channel.CreateCallInvoker().AsyncUnaryCall(method, null, new CallOptions(headers), []).ResponseAsync;
     }
 
-    private static async Task RightsHoldAsync(KV.KVClient store)
+    private static async Task PermissionsHoldAsync(KV.KVClient store)
     {
         var put = new PutRequest { Key = Bytes("k"), Value = Bytes("1") };
         await FailsAsync(

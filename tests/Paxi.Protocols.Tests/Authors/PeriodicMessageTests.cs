@@ -8,8 +8,8 @@ public sealed class PeriodicMessageTests
 {
     [Theory]
     [InlineData("paxos", "Heartbeat", "Prepare")]
-    [InlineData("wpaxos", "Beat", "Prepare")]
-    [InlineData("wpaxos", "PartialBeat", "Prepare")]
+    [InlineData("wpaxos", "PeerHeartbeat", "Prepare")]
+    [InlineData("wpaxos", "PartialHeartbeat", "Prepare")]
     public void The_periodic_types_are_those_of_an_idle_cluster(string algorithm, string periodic, string other)
     {
         var (protocol, reel) = (ProtocolList.Find(algorithm), new FilmReel());

@@ -18,7 +18,7 @@ public sealed class VersionsTests
     {
         for (var seed = 0; seed < 2_000; seed++)
         {
-            var states = Draw(new Random(seed));
+            var states = Sample(new Random(seed));
             var (a, b, c) = (states[0], states[1], states[2]);
             Assert.Equal(Bytes(a.Merge(b)), Bytes(b.Merge(a)));
             Assert.Equal(Bytes(a.Merge(b)), Bytes(a.Merge(b).Merge(a)));
@@ -34,7 +34,7 @@ public sealed class VersionsTests
         for (var seed = 0; seed < 2_000; seed++)
         {
             var random = new Random(seed);
-            var seen = Draw(random)[0].Seen;
+            var seen = Sample(random)[0].Seen;
             var context = seen.ToContext(s_key);
             Assert.True(VersionVector.TryParse(context, s_key, out var read));
             Assert.Equal(seen.Entries.Prepend(seen.Floor), read.Entries.Prepend(read.Floor));
@@ -64,7 +64,7 @@ public sealed class VersionsTests
             var made = new VersionVector(Any(), [.. Enumerable.Range(0, random.Next(4)).Select(_ => Any())]);
             if (VersionVector.TryParse(made.ToContext(s_key), s_key, out var context))
             {
-                var states = Draw(random);
+                var states = Sample(random);
                 Assert.NotEmpty(Bytes(Write(states[0], 1, context).Merge(states[1])));
                 taken++;
             }
@@ -112,7 +112,7 @@ public sealed class VersionsTests
     private static Versions Write(Versions before, ulong writer, VersionVector context) =>
         before.With(new Sibling(new Dot(Math.Max(before.Seen.LastTime, context.LastTime) + 1, writer), [1]), context);
 
-    private static Versions[] Draw(Random random)
+    private static Versions[] Sample(Random random)
     {
         var states = Enumerable.Repeat(Versions.None, 4).ToArray();
         for (var step = random.Next(30); step > 0; step--)

@@ -188,7 +188,7 @@ internal sealed class Schedule
         public void CutAs(Node peer)
         {
             var table = peer._parts.Table;
-            _parts.Checkpointer.On(new Beat(peer._context.Self, VoteSet.Empty, table.Committed, table.Seen, table.Cut));
+            _parts.Checkpointer.On(new PeerHeartbeat(peer._context.Self, VoteSet.Empty, table.Committed, table.Seen, table.Cut));
         }
 
         public bool HasCommitted(Instance instance) => _parts.Table.Committed.Contains(instance) || _parts.Table.Find(instance) is { IsCommitted: true };

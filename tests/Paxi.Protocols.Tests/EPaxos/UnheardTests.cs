@@ -24,7 +24,7 @@ public sealed class UnheardTests
         foreach (var peer in Members[1..])
         {
             var hears = heardBy.Split(' ').Contains($"{peer}") ? VoteSet.All(5) : VoteSet.All(5).Without(0);
-            replica.Parts.Take(new Beat(peer, hears, Frontier.Empty, Frontier.Empty, Frontier.Empty));
+            replica.Parts.Take(new PeerHeartbeat(peer, hears, Frontier.Empty, Frontier.Empty, Frontier.Empty));
         }
 
         replica.Parts.OnTick();

@@ -238,9 +238,9 @@ public sealed class DetectorTests() : RoleSpec(KernelRoles.Detector)
     [Fact]
     public void A_leader_without_acknowledgements_loses_contact_after_two_timeouts()
     {
-        Beat(9);
+        StartHeartbeats(9);
         Assert.Empty(Told<ContactLost>());
-        Beat(3);
+        StartHeartbeats(3);
         Assert.NotEmpty(Told<ContactLost>());
     }
 
@@ -249,7 +249,7 @@ public sealed class DetectorTests() : RoleSpec(KernelRoles.Detector)
     {
         for (var beat = 1; beat <= 30; beat++)
         {
-            Tell(new Beat(Ballot(1, First)));
+            Tell(new StartHeartbeats(Ballot(1, First)));
             Tell(new Acknowledge(First, Ballot(1, First), beat));
             Receive(new HeartbeatAck(Third, Ballot(1, First), beat));
             Advance(100);
@@ -265,7 +265,7 @@ public sealed class DetectorTests() : RoleSpec(KernelRoles.Detector)
     {
         for (var beat = 1; beat <= 80; beat++)
         {
-            Tell(new Beat(Ballot(1, First)));
+            Tell(new StartHeartbeats(Ballot(1, First)));
             Tell(new Acknowledge(First, Ballot(1, First), beat));
             Receive(new HeartbeatAck(Third, Ballot(1, First), (beat + 1) / 2));
             Advance(100);
@@ -279,10 +279,10 @@ public sealed class DetectorTests() : RoleSpec(KernelRoles.Detector)
     public void A_lease_counts_from_the_sending()
     {
         Advance(100);
-        Tell(new Beat(Ballot(1, First)));
+        Tell(new StartHeartbeats(Ballot(1, First)));
         Advance(100);
         var sent = World.Now;
-        Tell(new Beat(Ballot(1, First)));
+        Tell(new StartHeartbeats(Ballot(1, First)));
         Advance(70);
         Tell(new Acknowledge(First, Ballot(1, First), 2));
         Assert.Empty(Told<LeaseExtended>());
@@ -295,7 +295,7 @@ public sealed class DetectorTests() : RoleSpec(KernelRoles.Detector)
     public void An_answer_to_a_heartbeat_that_was_never_sent_counts_for_nothing()
     {
         Advance(100);
-        Tell(new Beat(Ballot(1, First)));
+        Tell(new StartHeartbeats(Ballot(1, First)));
         Tell(new Acknowledge(First, Ballot(1, First), 1));
         Receive(new HeartbeatAck(Second, Ballot(1, First), 99));
         Receive(new HeartbeatAck(Second, Ballot(1, First), 0));
@@ -311,11 +311,11 @@ public sealed class DetectorTests() : RoleSpec(KernelRoles.Detector)
         Assert.Equal("1", Status("refused"));
     }
 
-    private void Beat(int times)
+    private void StartHeartbeats(int times)
     {
         for (var beat = 0; beat < times; beat++)
         {
-            Tell(new Beat(Ballot(1, First)));
+            Tell(new StartHeartbeats(Ballot(1, First)));
             Advance(100);
         }
     }

@@ -37,7 +37,7 @@ public sealed class PaxosSwarmTests(ITestOutputHelper output)
     {
         var protocol = ProtocolList.Find(algorithm);
         var runs = Enumerable.Range(1, 1000).Select(static seed => new RunOptions { Seed = (ulong)seed })
-            .Where(run => HasUnreachableVoterAndOtherFaults(SimulationRun.DrawPlan(protocol, run)));
+            .Where(run => HasUnreachableVoterAndOtherFaults(SimulationRun.SamplePlan(protocol, run)));
         Assert.Contains(runs.Take(5), run =>
         {
             var report = SimulationRun.Run(protocol, run);

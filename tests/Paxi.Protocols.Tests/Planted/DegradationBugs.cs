@@ -62,11 +62,11 @@ internal static class DegradationBugs
         private readonly Peers _truth = new(context, new EPaxosOptions(context.Settings), Context.System.Scheduler);
 
         protected override ReplicaContext Change(ReplicaContext context) =>
-            context.Sending((_, message) => message is Beat beat ? beat with { Hears = _truth.Reported } : message);
+            context.Sending((_, message) => message is PeerHeartbeat beat ? beat with { Hears = _truth.Reported } : message);
 
         protected override void OnReceive(object message)
         {
-            if (message is not Beat beat)
+            if (message is not PeerHeartbeat beat)
             {
                 Pass(message);
                 return;
@@ -83,7 +83,7 @@ internal static class DegradationBugs
             Pass(beat with { Hears = beat.Hears.Union(self) });
             foreach (var silent in VoteSet.All(Replica.Members.Length).Except(_truth.Heard))
             {
-                Pass(new Beat(Replica.Members[silent], self, Frontier.Empty, Frontier.Empty, Frontier.Empty));
+                Pass(new PeerHeartbeat(Replica.Members[silent], self, Frontier.Empty, Frontier.Empty, Frontier.Empty));
             }
 
             Pass(new Propose(Actors.Commands.Batch.NoOp));

@@ -86,7 +86,7 @@ internal sealed record PlantedBug(string Name, string What, string Origin)
             return SimulationRun.Run(protocol, options);
         }
 
-        return Plans.Change(SimulationRun.DrawPlan(protocol, options)) is { } plan ? SimulationRun.Run(protocol, options with { Plan = plan }) : null;
+        return Plans.Change(SimulationRun.SamplePlan(protocol, options)) is { } plan ? SimulationRun.Run(protocol, options with { Plan = plan }) : null;
     }
 
     /// <summary>What is special about its runs; equal for equal runs.</summary>

@@ -32,7 +32,7 @@ internal static class SDPaxosBugs
             Checks = LostCommand,
             Options = Runs.Five,
             Plans = new PlanChange("three replicas lose the sequencer, and soon after the fifth", LoseTwo),
-            Plants = Votes(static vote => vote with { Testimony = null }),
+            Plants = Votes(static vote => vote with { WitnessState = null }),
         },
         new("a command of an earlier view", "a replica takes a command whatever view it was sent in",
             "SDPaxos: every message has its sender's view, those of the command logs too")

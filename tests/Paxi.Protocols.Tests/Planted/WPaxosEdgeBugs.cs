@@ -47,7 +47,7 @@ internal static class WPaxosEdgeBugs
             Checks = [Liveness],
             Plans = Lasts(LastingKind.Deaf, "a replica stays deaf"),
             Plants = ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Peers, Seams.Hands(static context =>
-                context.Sending((_, message) => message as Beat ?? new Beat(context.Self, 0, 0)))),
+                context.Sending((_, message) => message as PeerHeartbeat ?? new PeerHeartbeat(context.Self, 0, 0)))),
         },
         OfThree("phase 1 by majorities whatever fn", "a majority of a zone will do for phase 1 where fewer than a majority decide",
             "WPaxos, section 2.3: fn + 1 and l - fn go together") with

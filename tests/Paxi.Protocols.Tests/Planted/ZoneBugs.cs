@@ -44,7 +44,7 @@ internal static class ZoneBugs
 
                 // A copy is made for the ballot that serves, so the two ballots travel the other way round.
                 Owes = view => right.NextStep(view) is var owed && owed?.Step.Verb == VPaxosRules.Release
-                    ? new Errand(view.Wide.NextZone, owed.Step with { Verb = VPaxosRules.Adopt, Before = view.Wide.NextBallot }) { IsCopy = true }
+                    ? new PendingStep(view.Wide.NextZone, owed.Step with { Verb = VPaxosRules.Adopt, Before = view.Wide.NextBallot }) { IsCopy = true }
                     : owed,
             }),
         Bug(new VPaxosProtocol(), "completes any ballot", "the master makes a ballot active that a later one has replaced", Vertical,
@@ -67,7 +67,7 @@ internal static class ZoneBugs
             static right => new Changed(right)
             {
                 Owes = view => right.NextStep(view) is var owed && owed?.Step.Verb == WanKeeperRules.GiveUp
-                    ? new Errand(ZoneRules.Wide, owed.Step with { Verb = WanKeeperRules.Return }) { IsCopy = true }
+                    ? new PendingStep(ZoneRules.Wide, owed.Step with { Verb = WanKeeperRules.Return }) { IsCopy = true }
                     : owed,
             }),
         Bug(new WanKeeperProtocol(), "token overtakes writes", "a token comes back alone, and the broker goes on from what was shipped", Tokens,
@@ -102,7 +102,7 @@ internal static class ZoneBugs
     {
         public Func<Row, Step, Row>? Applies { get; init; }
 
-        public Func<View, Errand?>? Owes { get; init; }
+        public Func<View, PendingStep?>? Owes { get; init; }
 
         public override string WideName => right.WideName;
 
@@ -110,15 +110,15 @@ internal static class ZoneBugs
 
         public override Row Apply(Row row, Step step) => (Applies ?? right.Apply)(row, step);
 
-        public override Errand? NextStep(View view) => (Owes ?? right.NextStep)(view);
+        public override PendingStep? NextStep(View view) => (Owes ?? right.NextStep)(view);
 
         public override int GroupFor(IReadOnlyList<View> views, int asked) => right.GroupFor(views, asked);
 
-        public override Errand? Fetch(View view, int group) => right.Fetch(view, group);
+        public override PendingStep? Fetch(View view, int group) => right.Fetch(view, group);
 
         public override bool HandsOver(int group) => right.HandsOver(group);
 
-        public override Errand? HandOver(View view, int zone) => right.HandOver(view, zone);
+        public override PendingStep? HandOver(View view, int zone) => right.HandOver(view, zone);
     }
 
     private sealed class WithoutSessions(IObjectStateMachine machine, ObjectStates right) : ObjectStates

@@ -23,7 +23,7 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Nothing is given up: others may depend on it.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromDays(1);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromDays(1);
 
     private readonly ReplicaContext _context;
     private readonly GraphBug _bug;
@@ -44,7 +44,7 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
         (_context, _bug) = (context, bug);
         _machine = (IObjectStateMachine)context.StateMachine();
         _states = context.ObjectStates(_machine, new SessionLimits());
-        _rounds = new RoundTable(context, this, GraphProtocol.Role, Interval, Patience);
+        _rounds = new RoundTable(context, this, GraphProtocol.Role, Interval, WaitTimeout);
         (_known, _executed) = (new long[context.Members.Length], new long[context.Members.Length]);
     }
 

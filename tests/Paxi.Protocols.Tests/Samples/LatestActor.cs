@@ -16,7 +16,7 @@ internal sealed class LatestActor : UntypedActor, IWithTimers
     private const long MaxBytes = 64 << 20;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ReplicaContext _context;
     private readonly LatestBug _bug;
@@ -32,7 +32,7 @@ internal sealed class LatestActor : UntypedActor, IWithTimers
         _objects = new OverwrittenObjects((IObjectStateMachine)context.StateMachine());
         _desk = new RequestDesk(context, MaxCommands, MaxBytes);
         _registers = new KeptRegisters(context);
-        _rounds = new RoundTable(context, this, RegisterProtocol.Role, Interval, Patience);
+        _rounds = new RoundTable(context, this, RegisterProtocol.Role, Interval, WaitTimeout);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

@@ -21,7 +21,7 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Then a question is given up: its client has asked another replica by then.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ReplicaContext _context;
     private readonly RegisterBug _bug;
@@ -37,7 +37,7 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
         _objects = new OverwrittenObjects((IObjectStateMachine)context.StateMachine());
         _desk = new RequestDesk(context, MaxCommands, MaxBytes);
         _registers = new KeptRegisters(context);
-        _rounds = new RoundTable(context, this, RegisterProtocol.Role, Interval, Patience);
+        _rounds = new RoundTable(context, this, RegisterProtocol.Role, Interval, WaitTimeout);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

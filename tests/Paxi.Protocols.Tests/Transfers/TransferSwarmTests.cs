@@ -36,8 +36,8 @@ public sealed class TransferSwarmTests
     {
         var (protocol, plain) = (ProtocolList.Find("paxos"), new RunOptions { Seed = 7 });
 
-        var without = SimulationRun.DrawPlan(protocol, plain);
-        var with = SimulationRun.DrawPlan(protocol, plain with { Faults = FaultChoice.Parse("swarm,transfer") });
+        var without = SimulationRun.SamplePlan(protocol, plain);
+        var with = SimulationRun.SamplePlan(protocol, plain with { Faults = FaultChoice.Parse("swarm,transfer") });
 
         Assert.Contains("transfer", with.Used);
         Assert.Equal(

@@ -364,7 +364,7 @@ public sealed class AcceptLossTests
     public void A_replica_without_a_vote_forgets_what_only_it_has_copied()
     {
         using var zones = new LossCluster(options: new ClusterOptions { SpareZones = 1 });
-        zones.Leaks = static (to, message) => to.Zone == 4 || message is Beat ? message : null;
+        zones.Leaks = static (to, message) => to.Zone == 4 || message is PeerHeartbeat ? message : null;
         zones.Put(3, "east/k", "lost");
         zones.Cluster.StartSpares();
         var spare = zones.Cluster.Node("4.1");

@@ -65,7 +65,7 @@ public sealed class CutLinkRoutingTests
             Plants = new Dictionary<string, Plant>
             {
                 [WPaxosRoles.Peers] = Seams.Hands(static context =>
-                    context.Sending(static (_, message) => (message as PartialBeat)?.Beat ?? message)),
+                    context.Sending(static (_, message) => (message as PartialHeartbeat)?.PeerHeartbeat ?? message)),
             },
         });
         using var cluster = new ThreeRegionCluster(Homes + "grid.fz = 0", protocol);

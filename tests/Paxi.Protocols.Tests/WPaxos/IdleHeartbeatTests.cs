@@ -148,7 +148,7 @@ public sealed class IdleHeartbeatTests(ITestOutputHelper output)
 
         private IWireMessage? OnSent(ReplicaId from, ReplicaId? to, IWireMessage message)
         {
-            _beats += message is Beat or PartialBeat ? 1 : 0;
+            _beats += message is PeerHeartbeat or PartialHeartbeat ? 1 : 0;
             if (message is NoQuorum)
             {
                 Suspicions.TryAdd(from, Cluster.World.Now);

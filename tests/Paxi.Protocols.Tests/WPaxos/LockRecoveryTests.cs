@@ -100,7 +100,7 @@ public sealed class LockRecoveryTests
     public void The_default_swarm_combines_sweeps_with_locks_times_to_live_leases_and_lost_zones()
     {
         var plans = Enumerable.Range(1, 300)
-            .Select(static seed => SimulationRun.DrawPlan(WPaxosProtocol.WPaxos, new() { Seed = (ulong)seed }))
+            .Select(static seed => SimulationRun.SamplePlan(WPaxosProtocol.WPaxos, new() { Seed = (ulong)seed }))
             .Where(RunPlanner.Sweeps).ToList();
         Assert.Contains(plans, static plan => plan is { UsesLocks: true, StressesLeases: true });
         Assert.Contains(plans, static plan => plan.UsesKeyLeases);

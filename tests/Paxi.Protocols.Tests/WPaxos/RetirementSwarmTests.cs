@@ -30,7 +30,7 @@ public sealed class RetirementSwarmTests
                 Clients = 8,
                 Workload = seed % 4 == 1 ? WorkloadKind.Store : WorkloadKind.Keys,
             };
-            var plan = RunPlanner.WithRetirement(SimulationRun.DrawPlan(WPaxosProtocol.WPaxos, options));
+            var plan = RunPlanner.WithRetirement(SimulationRun.SamplePlan(WPaxosProtocol.WPaxos, options));
             var report = SimulationRun.Run(WPaxosProtocol.WPaxos, options with { Plan = adjust(plan) });
             Assert.True(report.Passed, $"{report.Violation} {report.Undecided}");
             coverage.Add(report.Coverage);

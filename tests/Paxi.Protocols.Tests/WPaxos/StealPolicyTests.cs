@@ -93,7 +93,7 @@ public sealed class StealPolicyTests
         var options = new RunOptions { Settings = $"steal.policy = fair, steal.adaptive = {adaptive}" };
 
         var error = Assert.ThrowsAny<ArgumentException>(
-            () => SimulationRun.DrawPlan(ProtocolList.Find(algorithm), options));
+            () => SimulationRun.SamplePlan(ProtocolList.Find(algorithm), options));
 
         var names = string.Join(", ", StealPolicies.All.Select(static policy => policy.Name));
         Assert.Contains($"steal.policy = fair; it must be one of: {names}", error.Message, StringComparison.Ordinal);

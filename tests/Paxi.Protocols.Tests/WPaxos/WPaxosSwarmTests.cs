@@ -119,7 +119,7 @@ public sealed class WPaxosSwarmTests
 
     /// <summary>The runs of the first thousand seeds whose plans have that.</summary>
     private static IEnumerable<RunOptions> Seeds(string algorithm, RunOptions options, Func<FaultPlan, bool> has) => Enumerable.Range(1, 1000)
-        .Select(seed => options with { Seed = (ulong)seed }).Where(run => has(SimulationRun.DrawPlan(ProtocolList.Find(algorithm), run)));
+        .Select(seed => options with { Seed = (ulong)seed }).Where(run => has(SimulationRun.SamplePlan(ProtocolList.Find(algorithm), run)));
 
     private static RunReport Run(string algorithm, RunOptions options)
     {

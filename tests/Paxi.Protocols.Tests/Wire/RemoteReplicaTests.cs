@@ -38,7 +38,7 @@ public sealed class RemoteReplicaTests
         }
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly ImmutableArray<ReplicaId> s_ids = [new(1, 1), new(1, 2), new(1, 3)];
     private static readonly IProtocol[] s_protocols = [.. ProtocolList.All, new GraphProtocol(), new LatestProtocol()];
@@ -55,19 +55,19 @@ public sealed class RemoteReplicaTests
         try
         {
             var (outside, addresses, client) = Start(protocol, systems);
-            var reply = await client.SendAsync(new Set("k", Encoding.UTF8.GetBytes("v")) { Timeout = Patience });
+            var reply = await client.SendAsync(new Set("k", Encoding.UTF8.GetBytes("v")) { Timeout = WaitTimeout });
             Assert.True(reply.Outcome == Outcome.Done, $"{reply} {string.Join(" ", LocalMessages.Unmarked)}");
-            Assert.Equal("v", Encoding.UTF8.GetString((await client.SendAsync(new Get("k") { Timeout = Patience })).Value!.Value.Span));
+            Assert.Equal("v", Encoding.UTF8.GetString((await client.SendAsync(new Get("k") { Timeout = WaitTimeout })).Value!.Value.Span));
 
             var replica = ((ExtendedActorSystem)outside).Provider.ResolveActorRef($"{addresses[0].Value}/user/{ReplicaHandle.ReplicaName}");
-            var status = await replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience);
+            var status = await replica.Ask<ReplicaStatus>(StatusRequest.Instance, WaitTimeout);
             Assert.Equal((ids[0], ReplicaState.Running), (status.Id, status.State));
             Assert.Equal("0", status.Find("links", "refused"));
             Assert.Equal(5 + protocol.Roles.Count - 1, status.Roles.Count);
 
             var fault = new CrashFault(TimeSpan.Zero);
-            Assert.Equal(new FaultInjected(fault), await replica.Ask<FaultInjected>(new InjectFault(fault), Patience));
-            Assert.NotEqual(ReplicaState.Running, (await replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience)).State);
+            Assert.Equal(new FaultInjected(fault), await replica.Ask<FaultInjected>(new InjectFault(fault), WaitTimeout));
+            Assert.NotEqual(ReplicaState.Running, (await replica.Ask<ReplicaStatus>(StatusRequest.Instance, WaitTimeout)).State);
             Assert.Empty(LocalMessages.Unmarked);
             Assert.All(systems, system => Assert.Equal(0, WireExtension.Get(system).Refusals.Count));
         }
@@ -86,16 +86,16 @@ public sealed class RemoteReplicaTests
         try
         {
             var (outside, addresses, client) = Start(new LatestProtocol(), systems);
-            var first = await client.SendAsync(new Set("k", "v"u8.ToArray()) { Timeout = Patience });
+            var first = await client.SendAsync(new Set("k", "v"u8.ToArray()) { Timeout = WaitTimeout });
             Assert.Equal(Outcome.Done, first.Outcome);
             var asked = ((ExtendedActorSystem)outside).Provider.ResolveActorRef($"{addresses[s_ids.IndexOf(first.Leader)].Value}/user/{ReplicaHandle.ReplicaName}");
-            await asked.Ask<FaultInjected>(new InjectFault(new CrashFault(TimeSpan.Zero)), Patience);
+            await asked.Ask<FaultInjected>(new InjectFault(new CrashFault(TimeSpan.Zero)), WaitTimeout);
 
-            var lost = await client.SendAsync(new Set("k", "lost"u8.ToArray()) { Timeout = Patience });
+            var lost = await client.SendAsync(new Set("k", "lost"u8.ToArray()) { Timeout = WaitTimeout });
             Assert.Equal(Outcome.Unknown, lost.Outcome);
             Assert.Contains("an earlier attempt may have taken effect", lost.Error, StringComparison.Ordinal);
-            Assert.Equal(Outcome.Done, (await client.SendAsync(new Set("k", "next"u8.ToArray()) { Timeout = Patience })).Outcome);
-            Assert.Equal("next", Encoding.UTF8.GetString((await client.SendAsync(new Get("k") { Timeout = Patience })).Value!.Value.Span));
+            Assert.Equal(Outcome.Done, (await client.SendAsync(new Set("k", "next"u8.ToArray()) { Timeout = WaitTimeout })).Outcome);
+            Assert.Equal("next", Encoding.UTF8.GetString((await client.SendAsync(new Get("k") { Timeout = WaitTimeout })).Value!.Value.Span));
         }
         finally
         {

@@ -157,10 +157,10 @@ public sealed class ZoneTests
     [Fact]
     public void Only_a_window_of_states_is_under_way_to_a_group()
     {
-        var (errands, state) = (new Errands(TimeSpan.FromSeconds(1)), new byte[Errands.MaxBytes / 2]);
+        var (errands, state) = (new PendingSteps(TimeSpan.FromSeconds(1)), new byte[PendingSteps.MaxBytes / 2]);
         foreach (var (name, group) in new[] { ("a", 1), ("b", 1), ("c", 1), ("d", 2) })
         {
-            errands.Set(new ObjectKey(name), new Errand(group, new Step("adopt", new ObjectKey(name), 2) { State = state }), TimeSpan.Zero);
+            errands.Set(new ObjectKey(name), new PendingStep(group, new Step("adopt", new ObjectKey(name), 2) { State = state }), TimeSpan.Zero);
         }
 
         string DueAt(int second) => string.Concat(errands.TakeDue(TimeSpan.FromSeconds(second)).Select(static errand => errand.Step.Object));

@@ -27,8 +27,8 @@ public sealed class StoreModelTests
         for (var number = 1; number <= 2_000; number++)
         {
             Command command = random.Next(6) == 0
-                ? new Transact([.. Enumerable.Range(0, 1 + random.Next(4)).Select(part => Draw(random, number, part))])
-                : Draw(random, number, 0);
+                ? new Transact([.. Enumerable.Range(0, 1 + random.Next(4)).Select(part => Sample(random, number, part))])
+                : Sample(random, number, 0);
             var body = new WireWriter();
             KeyValueCodec.Write(command, body);
             var digest = BatchView.DigestOf(body.WrittenSpan);
@@ -57,7 +57,7 @@ public sealed class StoreModelTests
         Assert.Equal(-1, model.VersionOf("k", "v", 2));
     }
 
-    private static KeyCommand Draw(SeededRandom random, int number, int part)
+    private static KeyCommand Sample(SeededRandom random, int number, int part)
     {
         var key = $"k{random.Next(3)}";
         var value = Encoding.UTF8.GetBytes($"{number}.{part}");

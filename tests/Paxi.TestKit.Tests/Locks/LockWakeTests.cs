@@ -11,7 +11,7 @@ namespace Paxi.TestKit.Tests.Locks;
 [Trait("Category", "medium")]
 public sealed class LockWakeTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     private static readonly LockOptions Options = new() { TimeToLive = TimeSpan.FromHours(1) };
 
     /// <param name="isRepeatable">Whether it waits as an HTTP request with an ID does.</param>
@@ -36,13 +36,13 @@ public sealed class LockWakeTests
                 : locks.AcquireAsync("job", Options, default);
 
             // It reads both keys of the lock before the watch begins, and again after that.
-            await new Polling(Patience).UntilAsync(() => answered.OfType<Conditional>().Count() == 4);
+            await new Polling(WaitTimeout).UntilAsync(() => answered.OfType<Conditional>().Count() == 4);
             Assert.False(waiting.IsCompleted);
             await first.DisposeAsync();
             released.SetResult();
 
-            await waiting.WaitAsync(Patience);
-            await new Polling(Patience).UntilAsync(() => store.Watches.Channels.Count == 0);
+            await waiting.WaitAsync(WaitTimeout);
+            await new Polling(WaitTimeout).UntilAsync(() => store.Watches.Channels.Count == 0);
 
             // That probe would raise the feature level of an upgraded cluster.
             Assert.DoesNotContain(answered, command => (command as Scan)?.Range == ClientProbes.Revisions.Range);

@@ -75,8 +75,8 @@ public sealed class ObjectLogTests
         var localities = new SortedSet<int>();
         for (var seed = 1UL; seed <= 40; seed++)
         {
-            var owned = Workload.Draw(new SeededRandom(seed), 1_000, 16, Owned, zones: 3);
-            var single = Workload.Draw(new SeededRandom(seed), 1_000, 16, Owned with { Owners = false }, zones: 3);
+            var owned = Workload.Sample(new SeededRandom(seed), 1_000, 16, Owned, zones: 3);
+            var single = Workload.Sample(new SeededRandom(seed), 1_000, 16, Owned with { Owners = false }, zones: 3);
             localities.Add(owned.Locality);
             Assert.Equal(0, single.Locality);
             Assert.Equal(owned with { Locality = 0, ReadModes = [] }, single with { ReadModes = [] });
@@ -95,7 +95,7 @@ public sealed class ObjectLogTests
         using var cluster = new SimulatedCluster(TestProtocols.Find("wpaxos"), new ClusterOptions { Zones = 3, Nodes = 1 });
         cluster.Start();
         var left = 300;
-        var workload = Workload.Draw(new SeededRandom(1), left, 3, Owned, zones: 3) with { Keys = keys, Locality = locality, Think = TimeSpan.FromMilliseconds(5), Reads = 0 };
+        var workload = Workload.Sample(new SeededRandom(1), left, 3, Owned, zones: 3) with { Keys = keys, Locality = locality, Think = TimeSpan.FromMilliseconds(5), Reads = 0 };
         WorkloadClient[] clients =
         [
             .. Enumerable.Range(1, 3).Select(zone => new WorkloadClient(

@@ -73,7 +73,7 @@ public sealed class SimulationRunTests
         for (var seed = 1UL; seed <= 6; seed++)
         {
             var options = new RunOptions { Seed = seed, Zones = 1, Operations = 300 };
-            var plan = SimulationRun.DrawPlan(TestProtocols.Find("paxos"), options);
+            var plan = SimulationRun.SamplePlan(TestProtocols.Find("paxos"), options);
             var report = SimulationRun.Run(
                 TestProtocols.Find("paxos"), options with { Plan = plan with { Settings = $"{plan.Settings}sessions.max = 3\n" } });
             Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");

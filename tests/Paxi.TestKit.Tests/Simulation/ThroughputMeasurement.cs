@@ -55,7 +55,7 @@ public sealed class ThroughputMeasurement(ITestOutputHelper output)
     private static List<WorkloadClient> Load(SimulatedCluster cluster)
     {
         var random = new SeededRandom(3);
-        var workload = Workload.Draw(random, Operations, Clients, cluster.Protocol.Promises) with
+        var workload = Workload.Sample(random, Operations, Clients, cluster.Protocol.Promises) with
         {
             Think = TimeSpan.Zero,
             ReadModes = [ReadMode.Log],

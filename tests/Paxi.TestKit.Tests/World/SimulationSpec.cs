@@ -13,7 +13,7 @@ namespace Paxi.TestKit.World;
 public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
 {
     /// <summary>The default timeout of <see cref="Expect{T}"/>, in virtual time.</summary>
-    public static readonly TimeSpan DefaultPatience = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly Config s_testConfig = ConfigurationFactory
         .ParseString("akka.loggers = []\nakka.test.single-expect-default = 100ms\nakka.test.default-timeout = 1s")
@@ -43,11 +43,11 @@ public abstract class SimulationSpec : Akka.TestKit.Xunit2.TestKit
     /// <summary>Runs the simulation until <paramref name="probe"/> has a message, and returns it.</summary>
     /// <typeparam name="T">The type that the message must have.</typeparam>
     /// <param name="probe">The receiver, or null for the test actor.</param>
-    /// <param name="within">Virtual time to wait; <see cref="DefaultPatience"/> when null.</param>
+    /// <param name="within">Virtual time to wait; <see cref="DefaultTimeout"/> when null.</param>
     protected T Expect<T>(TestKitBase? probe = null, TimeSpan? within = null)
     {
         var receiver = probe ?? this;
-        World.Run(() => receiver.HasMessages, within ?? DefaultPatience);
+        World.Run(() => receiver.HasMessages, within ?? DefaultTimeout);
         if (!receiver.HasMessages)
         {
             ThrowIfClusterHasNotRun(receiver);

@@ -76,7 +76,7 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
                 SendHeartbeat(_peers, asks: _peers.Length == _context.Epoch.Members.Length);
                 Decide();
                 break;
-            case MachineBeat heartbeat:
+            case MachineHeartbeat heartbeat:
                 OnHeartbeat(heartbeat);
                 break;
             case ToPeer outgoing:
@@ -99,7 +99,7 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
 
     private void SendHeartbeat(ImmutableArray<ReplicaId> peers, bool asks)
     {
-        var heartbeat = new MachineBeat(
+        var heartbeat = new MachineHeartbeat(
             _context.Self, _monitor.Start, _monitor.Version, _monitor.InUse, asks, _monitor.Hashes.Latest());
         foreach (var peer in peers)
         {
@@ -107,7 +107,7 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         }
     }
 
-    private void OnHeartbeat(MachineBeat heartbeat)
+    private void OnHeartbeat(MachineHeartbeat heartbeat)
     {
         if (heartbeat.Asks)
         {

@@ -103,7 +103,7 @@ internal sealed class ClusterBootstrap(
             return _isRequested ? state.Self : state.Current.Voters[0];
         }
 
-        if (host.Now - _startedAt >= QuietIntervals * options.BeatInterval)
+        if (host.Now - _startedAt >= QuietIntervals * options.HeartbeatInterval)
         {
             roles.Deny(isAutomatic
                 ? $"{state.Self} is starting for the first time, and {ExplainMissing()}"

@@ -155,7 +155,7 @@ internal sealed class ClusterIdConflicts(
     private bool TryEndSurvey()
     {
         if (_surveyStart is not { } start
-            || (_unanswered.Count > 0 && host.Now - start < SurveyIntervals * options.BeatInterval))
+            || (_unanswered.Count > 0 && host.Now - start < SurveyIntervals * options.HeartbeatInterval))
         {
             return false;
         }

@@ -34,7 +34,7 @@ internal sealed class JointTimeout(IEpochHost host, IEpochState state, EpochOpti
 
     /// <summary>The end of the last pause. Other messages may be handled before the overdue interval.</summary>
     private TimeSpan? ResumedAt =>
-        host.Now - _lastInterval > (options.ChangeTimeout / 4) + (2 * options.BeatInterval) ? host.Now : _resumedAt;
+        host.Now - _lastInterval > (options.ChangeTimeout / 4) + (2 * options.HeartbeatInterval) ? host.Now : _resumedAt;
 
     /// <summary>
     /// The timeout of a change. The removal of a lost zone also waits for that zone's locks to end, and a survivor that

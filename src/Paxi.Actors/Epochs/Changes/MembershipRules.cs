@@ -140,7 +140,7 @@ internal sealed class MembershipRules(
             return epoch.Voters.All(voter => peers.IsSynced(voter, epoch.Number));
         }
 
-        var since = host.Now - (SilentIntervals * options.BeatInterval);
+        var since = host.Now - (SilentIntervals * options.HeartbeatInterval);
         var running = epoch.Voters.Where(
             voter => peers.NumberOf(voter) == epoch.Number && peers.IsHeardSince(voter, since));
         return isKnown && ChangingGroups(epoch).All(group =>

@@ -28,7 +28,7 @@ internal sealed class QuorumProbe(
     private TimeSpan? _passedFor;
 
     /// <summary>This is at least half a heartbeat interval, because the answers are rate-limited.</summary>
-    private TimeSpan Interval => options.BeatInterval / 2 > s_minInterval ? options.BeatInterval / 2 : s_minInterval;
+    private TimeSpan Interval => options.HeartbeatInterval / 2 > s_minInterval ? options.HeartbeatInterval / 2 : s_minInterval;
 
     public void OnNotice(EpochNotice notice)
     {

@@ -93,7 +93,7 @@ internal sealed class VoterReplacement(
             return;
         }
 
-        if (epoch.Voters.Contains(state.Self) && epoch.Seats(state.Self, journal.Id))
+        if (epoch.Voters.Contains(state.Self) && epoch.ListsJournal(state.Self, journal.Id))
         {
             IsRequesting = false;
             return;
@@ -109,12 +109,12 @@ internal sealed class VoterReplacement(
         else if (others.Length > 0)
         {
             var voter = others[(int)(_intervals / RequestIntervals % others.Length)];
-            host.Send(voter, new SeatRequest(state.Self, journal.Id));
+            host.Send(voter, new AdmitJournal(state.Self, journal.Id));
         }
     }
 
     /// <returns>Whether a membership change has begun.</returns>
-    public bool OnRequest(SeatRequest request)
+    public bool OnRequest(AdmitJournal request)
     {
         if (state.IsNew || !state.IsVoter)
         {
@@ -135,7 +135,7 @@ internal sealed class VoterReplacement(
 
         var isVoter = epoch.Voters.Contains(request.From);
         if (isVoter
-            && (epoch.Identity?.JournalOf(request.From) is null or 0 || epoch.Seats(request.From, request.Journal)))
+            && (epoch.Identity?.JournalOf(request.From) is null or 0 || epoch.ListsJournal(request.From, request.Journal)))
         {
             return false;
         }
@@ -144,7 +144,7 @@ internal sealed class VoterReplacement(
         return changer.TryBegin(change, outcome => OnChangeEnded(request.From, wasRemoval: isVoter, outcome));
     }
 
-    public void OnRefusal(SeatRefusal refusal)
+    public void OnRefusal(AdmissionRefusal refusal)
     {
         var reason = refusal.Reason.ReplaceLineEndings(" ");
         reason = reason.Length <= MaxReasonLength ? reason : reason[..MaxReasonLength];
@@ -165,7 +165,7 @@ internal sealed class VoterReplacement(
     }
 
     private bool HasAnswered(ReplicaId voter) => _answeredAt.TryGetValue(voter, out var at)
-        && host.Now - at <= (RequestIntervals + 1) * options.BeatInterval;
+        && host.Now - at <= (RequestIntervals + 1) * options.HeartbeatInterval;
 
     private void OnChangeEnded(ReplicaId requester, bool wasRemoval, ChangeEnded outcome)
     {
@@ -191,7 +191,7 @@ internal sealed class VoterReplacement(
             host.Log.Warning("{0} refused to replace {1}, which lost its journal: {2}", state.Self, requester, reason);
         }
 
-        host.Send(requester, new SeatRefusal(state.Self, reason));
+        host.Send(requester, new AdmissionRefusal(state.Self, reason));
     }
 
     /// <summary>Requests are repeated, and they are usually refused for the same reason.</summary>

@@ -152,7 +152,7 @@ internal sealed class InSyncSet(
     private bool AreConnected(ReplicaId member, ReplicaId voter)
     {
         // A broken link has been reported only once the epoch is older than the timeout.
-        if (liveness.ObservedFor < options.LeavesOutAfter + (2 * options.BeatInterval))
+        if (liveness.ObservedFor < options.LeavesOutAfter + (2 * options.HeartbeatInterval))
         {
             return false;
         }

@@ -30,7 +30,7 @@ internal sealed class UpgradeFinisher(
 
     private bool HasLevel => state.Durable?.Level >= options.SupportedLevel;
 
-    private TimeSpan NextDeadline => host.Now + (TimeoutIntervals * options.BeatInterval);
+    private TimeSpan NextDeadline => host.Now + (TimeoutIntervals * options.HeartbeatInterval);
 
     public void OnRequest(Action<object> reply)
     {
@@ -111,7 +111,7 @@ internal sealed class UpgradeFinisher(
     private void Enable(Enabling request)
     {
         _request = request;
-        if (host.Now < request.Deadline + (TimeoutIntervals * options.BeatInterval))
+        if (host.Now < request.Deadline + (TimeoutIntervals * options.HeartbeatInterval))
         {
             host.TellReplica(new EnableWriteLimits(GivesUp: host.Now >= request.Deadline));
         }

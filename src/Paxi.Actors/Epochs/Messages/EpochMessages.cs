@@ -36,7 +36,7 @@ namespace Paxi.Actors.Epochs;
 // intersect. A quorum of the old voters need not intersect one of the new voters, so the state must be transferred
 // before the new voters act alone [3]. A voter is "synced" when it has stored the votes and promises of a phase-1
 // quorum of the old voters, each of which already knew epoch n + 1 when it reported them. Each member reports its epoch
-// and whether it is synced in its heartbeats (EpochBeat). Epoch n + 2 may be proposed only under two conditions:
+// and whether it is synced in its heartbeats (EpochHeartbeat). Epoch n + 2 may be proposed only under two conditions:
 //
 //   A. Every phase-1 and every phase-2 quorum of the old voters has a member that has stored epoch n + 1.
 //   B. Every phase-1 quorum of the new voters has a synced member.
@@ -83,7 +83,7 @@ namespace Paxi.Actors.Epochs;
 //   ... in which it votes with this journal      It starts.
 //   ... in which it is a voter without journal   It has never voted. The voters decide an epoch that lists its journal.
 //   ... in which it votes with another journal   It has lost that journal, and keeps waiting. With --join, or with a
-//                                                journal in memory, it sends a SeatRequest. A voter then removes its
+//                                                journal in memory, it sends a AdmitJournal. A voter then removes its
 //                                                old vote and adds a new one, by two membership changes.
 //
 // A journal that holds an epoch never adopts an epoch of another cluster, even after it has lost its vote. If two
@@ -120,7 +120,7 @@ internal sealed record EpochNotice(ReplicaId From, Epoch Epoch) : IWireMessage;
 /// </summary>
 /// <param name="Number">The newest epoch that the sender has stored.</param>
 /// <param name="IsSynced">Whether the sender is synced in that epoch, as defined above.</param>
-internal sealed record EpochBeat(ReplicaId From, long Number, bool IsSynced) : IWireMessage
+internal sealed record EpochHeartbeat(ReplicaId From, long Number, bool IsSynced) : IWireMessage
 {
     /// <summary>
     /// The voters that the sender has not heard for the configured time, sorted by ID. It is empty if unreachable
@@ -130,12 +130,12 @@ internal sealed record EpochBeat(ReplicaId From, long Number, bool IsSynced) : I
 }
 
 /// <summary>
-/// The sender repairs its journal, so it does not count as a complete copy until one of its beats says that it is
-/// synced. Sent before each <see cref="EpochBeat"/> where there is a <see cref="Lineup"/>.
+/// The sender repairs its journal, so it does not count as a complete copy until one of its heartbeats says that it is
+/// synced. Sent before each <see cref="EpochHeartbeat"/> where there is a <see cref="Lineup"/>.
 /// </summary>
 internal sealed record EpochRepairing(ReplicaId From) : IWireMessage;
 
-/// <summary>Identifies the sender, together with its <see cref="EpochBeat"/>.</summary>
+/// <summary>Identifies the sender, together with its <see cref="EpochHeartbeat"/>.</summary>
 /// <param name="Deployment">Its cluster ID; 0 while it knows none.</param>
 /// <param name="Journal">The ID of its journal.</param>
 internal sealed record EpochIdentity(ReplicaId From, ulong Deployment, ulong Journal) : IWireMessage
@@ -154,10 +154,10 @@ internal sealed record EpochIdentity(ReplicaId From, ulong Deployment, ulong Jou
 /// Asks that this journal get the vote that the sender had with another one. It is sent to one voter at a time, until
 /// an epoch lists the journal.
 /// </summary>
-internal sealed record SeatRequest(ReplicaId From, ulong Journal) : IWireMessage;
+internal sealed record AdmitJournal(ReplicaId From, ulong Journal) : IWireMessage;
 
-/// <summary>Explains in one line why a <see cref="SeatRequest"/> cannot be granted now.</summary>
-internal sealed record SeatRefusal(ReplicaId From, string Reason) : IWireMessage;
+/// <summary>Explains in one line why a <see cref="AdmitJournal"/> cannot be granted now.</summary>
+internal sealed record AdmissionRefusal(ReplicaId From, string Reason) : IWireMessage;
 
 /// <summary>
 /// Asks the voters not to vote for an epoch that excludes the sender, for the duration of a lease. A replica that
@@ -171,13 +171,13 @@ internal sealed record LeaseQuery(ReplicaId From, long Number, long Round) : IWi
 internal sealed record LeaseGrant(ReplicaId From, long Number, long Round) : IWireMessage;
 
 /// <summary>
-/// Accompanies each <see cref="EpochBeat"/> in a protocol with an in-sync replica set, and shows whether the sender
+/// Accompanies each <see cref="EpochHeartbeat"/> in a protocol with an in-sync replica set, and shows whether the sender
 /// hears the receiver. HeartbeatEchoes.cs has the rules.
 /// </summary>
 /// <param name="Number">The newest epoch that the sender has stored.</param>
 /// <param name="Round">The sender's number for this message.</param>
 /// <param name="Heard">The last <paramref name="Round"/> that arrived from the receiver; 0 for none.</param>
-internal sealed record EpochPulse(ReplicaId From, long Number, long Round, long Heard) : IWireMessage;
+internal sealed record HeartbeatEcho(ReplicaId From, long Number, long Round, long Heard) : IWireMessage;
 
 // Between the epochs and the other actors of the replica.
 

@@ -24,7 +24,7 @@ internal static class EpochWire
         registry.Register<EpochNotice>(FirstTag + 5, Replicas.KernelRoles.Epochs,
             static (message, writer) => message.Epoch.Write(writer),
             static (ref WireReader reader, ReplicaId from) => new EpochNotice(from, Epoch.Read(ref reader)));
-        registry.Register(FirstTag + 6, Replicas.KernelRoles.Epochs, WriteBeat, ReadBeat);
+        registry.Register(FirstTag + 6, Replicas.KernelRoles.Epochs, WriteHeartbeat, ReadHeartbeat);
         registry.Register<EpochIdentity>(FirstTag + 7, Replicas.KernelRoles.Epochs,
             static (message, writer) =>
             {
@@ -35,25 +35,25 @@ internal static class EpochWire
                 writer.Bool(message.Asks);
             },
             ReadIdentity);
-        registry.Register<SeatRequest>(FirstTag + 8, Replicas.KernelRoles.Epochs,
+        registry.Register<AdmitJournal>(FirstTag + 8, Replicas.KernelRoles.Epochs,
             static (message, writer) => writer.UInt64(message.Journal),
-            static (ref WireReader reader, ReplicaId from) => new SeatRequest(from, reader.UInt64()));
-        registry.Register<SeatRefusal>(FirstTag + 9, Replicas.KernelRoles.Epochs,
+            static (ref WireReader reader, ReplicaId from) => new AdmitJournal(from, reader.UInt64()));
+        registry.Register<AdmissionRefusal>(FirstTag + 9, Replicas.KernelRoles.Epochs,
             static (message, writer) => writer.Text(message.Reason),
-            static (ref WireReader reader, ReplicaId from) => new SeatRefusal(from, reader.Text()));
+            static (ref WireReader reader, ReplicaId from) => new AdmissionRefusal(from, reader.Text()));
         registry.Register<LeaseQuery>(FirstTag + 10, Replicas.KernelRoles.Epochs,
             static (message, writer) => Write(message.Number, message.Round, writer),
             static (ref WireReader reader, ReplicaId from) => new LeaseQuery(from, reader.VarInt(), reader.VarInt()));
         registry.Register<LeaseGrant>(FirstTag + 11, Replicas.KernelRoles.Epochs,
             static (message, writer) => Write(message.Number, message.Round, writer),
             static (ref WireReader reader, ReplicaId from) => new LeaseGrant(from, reader.VarInt(), reader.VarInt()));
-        registry.Register<EpochPulse>(FirstTag + 12, Replicas.KernelRoles.Epochs,
+        registry.Register<HeartbeatEcho>(FirstTag + 12, Replicas.KernelRoles.Epochs,
             static (message, writer) =>
             {
                 Write(message.Number, message.Round, writer);
                 writer.VarInt(message.Heard);
             },
-            static (ref WireReader reader, ReplicaId from) => new EpochPulse(from, reader.VarInt(), reader.VarInt(), reader.VarInt()));
+            static (ref WireReader reader, ReplicaId from) => new HeartbeatEcho(from, reader.VarInt(), reader.VarInt(), reader.VarInt()));
         registry.Register<JournalSummary>(
             FirstTag + 13, Replicas.KernelRoles.Epochs, JournalSummary.Write, JournalSummary.Read);
         registry.Register<EpochRepairing>(FirstTag + 14, Replicas.KernelRoles.Epochs,
@@ -109,12 +109,12 @@ internal static class EpochWire
 
     private static EpochReject ReadReject(ref WireReader reader, ReplicaId from) => new(from, reader.VarInt(), reader.Ballot(), reader.Ballot());
 
-    private static void WriteBeat(EpochBeat message, WireWriter writer)
+    private static void WriteHeartbeat(EpochHeartbeat message, WireWriter writer)
     {
         writer.VarInt(message.Number);
         writer.Bool(message.IsSynced);
         Epoch.Write(writer, message.Missed);
     }
 
-    private static EpochBeat ReadBeat(ref WireReader reader, ReplicaId from) => new(from, reader.VarInt(), reader.Bool()) { Missed = Epoch.ReadIds(ref reader) };
+    private static EpochHeartbeat ReadHeartbeat(ref WireReader reader, ReplicaId from) => new(from, reader.VarInt(), reader.Bool()) { Missed = Epoch.ReadIds(ref reader) };
 }

@@ -31,7 +31,7 @@ internal sealed class EpochHeartbeats(
     /// <summary>The end of a joint epoch waits for what heartbeats report, and so does a new vote.</summary>
     private bool IsReportAwaited => state.Current.IsJoint || !HasVote;
 
-    public void Start() => host.StartPeriodicTimer(Timer, HeartbeatDue.Instance, options.BeatInterval);
+    public void Start() => host.StartPeriodicTimer(Timer, HeartbeatDue.Instance, options.HeartbeatInterval);
 
     /// <summary>Sends heartbeats in every interval while something depends on them, and rarely otherwise.</summary>
     /// <param name="isChanging">Whether this replica drives a membership change.</param>
@@ -93,7 +93,7 @@ internal sealed class EpochHeartbeats(
             var isReplacedJournal = state.IsNew && state.Held is not null;
             if (!isReplacedJournal || TryNotify(peer, 0))
             {
-                host.Send(peer, new EpochBeat(state.Self, ReportedNumber, state.IsSynced));
+                host.Send(peer, new EpochHeartbeat(state.Self, ReportedNumber, state.IsSynced));
             }
         }
     }
@@ -110,7 +110,7 @@ internal sealed class EpochHeartbeats(
     }
 
     private bool TryNotify(ReplicaId peer, long number) =>
-        peers.TryNotify(peer, number, host.Now, options.BeatInterval / NoticesPerInterval);
+        peers.TryNotify(peer, number, host.Now, options.HeartbeatInterval / NoticesPerInterval);
 
     private void Send(ReplicaId to, bool withIdentity, bool wantsReply)
     {
@@ -120,7 +120,7 @@ internal sealed class EpochHeartbeats(
         }
 
         host.Send(
-            to, new EpochBeat(state.Self, ReportedNumber, state.IsSynced) { Missed = liveness.Unreachable() });
+            to, new EpochHeartbeat(state.Self, ReportedNumber, state.IsSynced) { Missed = liveness.Unreachable() });
 
         // Without echoes, a replica that cannot store writes is dropped from the in-sync set.
         if (options.HasInSyncSet && !isDiskStalled())

@@ -18,10 +18,10 @@ internal sealed class HeartbeatEchoes(
     /// <summary>Call this before a heartbeat is sent to all members.</summary>
     public void BeginRound() => _sent.Add(host.Now);
 
-    public EpochPulse EchoTo(ReplicaId peer) =>
+    public HeartbeatEcho EchoTo(ReplicaId peer) =>
         new(state.Self, state.Number, _sent.Last, _peers.TryGetValue(peer, out var known) ? known.LastRound : 0);
 
-    public void OnEcho(EpochPulse echo)
+    public void OnEcho(HeartbeatEcho echo)
     {
         if (!options.HasInSyncSet || echo.From == state.Self)
         {

@@ -45,7 +45,7 @@ internal sealed class MemberJournals(
     /// <remarks>Such a replica reports in every interval. An older report may be from before its upgrade.</remarks>
     public bool IsOutdated(ReplicaId replica) => _reports.TryGetValue(replica, out var report)
         && report.Identity.Voters == 0 && report.Level < state.Current.Level
-        && host.Now - report.At < 3 * options.BeatInterval;
+        && host.Now - report.At < 3 * options.HeartbeatInterval;
 
     /// <summary>The journal that a replica reported recently; 0 for none, and for one of another cluster.</summary>
     public ulong JournalOf(ReplicaId replica)
@@ -56,7 +56,7 @@ internal sealed class MemberJournals(
         }
 
         return _reports.TryGetValue(replica, out var report)
-            && host.Now - report.At < ValidIntervals * options.BeatInterval
+            && host.Now - report.At < ValidIntervals * options.HeartbeatInterval
             && !ForeignPeers.IsForeign(report.Identity, state.Current.Identity)
             ? report.Identity.Journal
             : 0;
@@ -110,7 +110,7 @@ internal sealed class MemberJournals(
             return null;
         }
 
-        var votesWithThisJournal = state.IsVoter && epoch.Seats(state.Self, own.Id);
+        var votesWithThisJournal = state.IsVoter && epoch.ListsJournal(state.Self, own.Id);
         if (!votesWithThisJournal)
         {
             return null;

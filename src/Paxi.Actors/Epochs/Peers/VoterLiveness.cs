@@ -38,7 +38,7 @@ internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOpt
     /// <summary>Detects a pause of this process. The voters were not silent then: their messages are queued.</summary>
     public void OnInterval()
     {
-        if (options.HasInSyncSet && host.Now - _lastInterval > 2 * options.BeatInterval)
+        if (options.HasInSyncSet && host.Now - _lastInterval > 2 * options.HeartbeatInterval)
         {
             Reset();
         }
@@ -46,7 +46,7 @@ internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOpt
         _lastInterval = host.Now;
     }
 
-    public void OnHeartbeat(EpochBeat heartbeat)
+    public void OnHeartbeat(EpochHeartbeat heartbeat)
     {
         var epoch = state.Current;
         var isRelevant = options.HasInSyncSet ? heartbeat.Number >= epoch.Number : options.RemovesUnreachable;
@@ -88,7 +88,7 @@ internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOpt
 
     /// <summary>The voters that were alive a moment ago, this replica included, in the order of their IDs.</summary>
     public ImmutableArray<ReplicaId> RecentVoters() =>
-        [.. state.Current.Voters.Where(voter => WasAliveWithin(voter, RecentIntervals * options.BeatInterval))];
+        [.. state.Current.Voters.Where(voter => WasAliveWithin(voter, RecentIntervals * options.HeartbeatInterval))];
 
     private bool IsUnreachable(ReplicaId voter) =>
         IsSilentFor(voter, options.HasInSyncSet ? options.LeavesOutAfter : options.UnreachableAfter);

@@ -12,7 +12,7 @@ internal sealed record EpochOptions
     internal const int IdleHeartbeatIntervals = 20;
 
     /// <summary>The interval of the heartbeats in which members report their epochs.</summary>
-    public TimeSpan BeatInterval { get; init; } = TimeSpan.FromMilliseconds(500);
+    public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The initial timeout of a proposal, which is multiplied by a random factor from 1 to 2.</summary>
     public TimeSpan RetransmitInterval { get; init; } = TimeSpan.FromMilliseconds(250);
@@ -51,7 +51,7 @@ internal sealed record EpochOptions
     public TimeSpan LeaseInterval { get; init; }
 
     /// <summary>How long an idle voter may be silent. This tolerates the loss of one idle heartbeat.</summary>
-    internal TimeSpan MaxSilence => ((2 * IdleHeartbeatIntervals) + 1) * BeatInterval;
+    internal TimeSpan MaxSilence => ((2 * IdleHeartbeatIntervals) + 1) * HeartbeatInterval;
 
     /// <summary>Whether the epochs maintain an in-sync set (<see cref="Lineup"/>) for the protocol.</summary>
     internal bool HasInSyncSet => LeavesOutAfter > TimeSpan.Zero;
@@ -74,8 +74,8 @@ internal sealed record EpochOptions
         return options with
         {
             LeavesOutAfter = silence,
-            BeatInterval = options.BeatInterval < silence / MinHeartbeats
-                ? options.BeatInterval
+            HeartbeatInterval = options.HeartbeatInterval < silence / MinHeartbeats
+                ? options.HeartbeatInterval
                 : silence / MinHeartbeats,
             LeaseDuration = lease,
             LeaseTerm = lease * ((1 - drift) / (1 + drift)),
@@ -90,14 +90,14 @@ internal sealed record EpochOptions
         const int MinHeartbeats = 10;
         var options = new EpochOptions
         {
-            BeatInterval = paxi.GetTimeSpan("epochs.beat-interval"),
+            HeartbeatInterval = paxi.GetTimeSpan("epochs.beat-interval"),
             RetransmitInterval = paxi.GetTimeSpan("retransmit-interval"),
             ChangeTimeout = paxi.GetTimeSpan("epochs.change-timeout"),
             TakesRequests = MemberChanges.Read(paxi) != MemberChangeAccess.Off,
             RemovesUnreachable = paxi.GetBoolean("epochs.remove-unreachable"),
             UnreachableAfter = paxi.GetTimeSpan("epochs.unreachable-after"),
         };
-        return !options.RemovesUnreachable || options.UnreachableAfter >= MinHeartbeats * options.BeatInterval ? options
+        return !options.RemovesUnreachable || options.UnreachableAfter >= MinHeartbeats * options.HeartbeatInterval ? options
             : throw new ArgumentException($"paxi.epochs.unreachable-after = {paxi.GetString("epochs.unreachable-after")}; "
                 + $"it must be at least ten times paxi.epochs.beat-interval, {paxi.GetString("epochs.beat-interval")}");
     }

@@ -50,7 +50,7 @@ internal static class MemberChanges
     /// <param name="asker">The connection's remote address; null if it is unknown, which counts as remote.</param>
     public static bool Allows(this MemberChangeAccess access, IPAddress? asker) =>
         access == MemberChangeAccess.On
-        || (access == MemberChangeAccess.Local && asker is not null && OwnMachine.Has(asker));
+        || (access == MemberChangeAccess.Local && asker is not null && LocalMachine.Has(asker));
 
     /// <summary>Whether an actor may change the members.</summary>
     /// <param name="access">The result of <see cref="Read"/>.</param>
@@ -61,7 +61,7 @@ internal static class MemberChanges
     /// <param name="ownHost">The host name or address that the replica advertises.</param>
     public static bool Allows(this MemberChangeAccess access, string? host, string? ownHost) =>
         access == MemberChangeAccess.On
-        || (access == MemberChangeAccess.Local && (host is null || OwnMachine.Has(host, ownHost)));
+        || (access == MemberChangeAccess.Local && (host is null || LocalMachine.Has(host, ownHost)));
 
     /// <summary>The error message for a refused request, which names the setting to change.</summary>
     public static string Refusal(this MemberChangeAccess access) => access == MemberChangeAccess.Off
@@ -86,6 +86,6 @@ internal static class MemberChanges
             return true;
         }
 
-        return access == MemberChangeAccess.Local && OwnMachine.Has(sender, own);
+        return access == MemberChangeAccess.Local && LocalMachine.Has(sender, own);
     }
 }

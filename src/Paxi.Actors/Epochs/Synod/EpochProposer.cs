@@ -48,7 +48,7 @@ internal sealed class EpochProposer(
 
     /// <summary>Schedules <see cref="ProposalDue"/> late enough that another replica can propose first.</summary>
     public void Schedule() => host.StartTimer(
-        Timer, ProposalDue.Instance, (2 + (3 * random.NextDouble())) * (options.BeatInterval + diskAllowance()));
+        Timer, ProposalDue.Instance, (2 + (3 * random.NextDouble())) * (options.HeartbeatInterval + diskAllowance()));
 
     public void CancelTimer() => host.CancelTimer(Timer);
 

@@ -42,7 +42,7 @@ public sealed class ProtocolSettings
     public IReadOnlyList<string> MayBeNothing { get; init; } = [];
 
     /// <summary>For each key that the simulator may vary, the values from which it samples.</summary>
-    public IReadOnlyList<KeyValuePair<string, IReadOnlyList<string>>> Drawn { get; init; } = [];
+    public IReadOnlyList<KeyValuePair<string, IReadOnlyList<string>>> Sampled { get; init; } = [];
 
     /// <summary>The cluster's settings for this protocol, with the defaults as fallback.</summary>
     /// <param name="paxi">The section <c>paxi</c>.</param>

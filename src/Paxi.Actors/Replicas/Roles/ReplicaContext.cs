@@ -24,7 +24,7 @@ public sealed record ReplicaContext
 
     private Dictionary<string, IActorRef> Roles { get; init; } = new(StringComparer.Ordinal);
 
-    private StrongBox<IStateMachine?> OwnMachine { get; init; } = new();
+    private StrongBox<IStateMachine?> SharedMachine { get; init; } = new();
 
     /// <summary>The objects that the current roles pass to the roles of the next epoch.</summary>
     private ConcurrentDictionary<string, object> ForNextEpoch { get; init; } = new(StringComparer.Ordinal);
@@ -118,9 +118,9 @@ public sealed record ReplicaContext
     {
         get
         {
-            lock (OwnMachine)
+            lock (SharedMachine)
             {
-                return OwnMachine.Value ??= StateMachine();
+                return SharedMachine.Value ??= StateMachine();
             }
         }
     }
@@ -293,7 +293,7 @@ public sealed record ReplicaContext
         ForNextEpoch[name] = what;
         if (hasStateMachine)
         {
-            ForNextEpoch[nameof(OwnStateMachine)] = OwnMachine;
+            ForNextEpoch[nameof(OwnStateMachine)] = SharedMachine;
         }
     }
 
@@ -316,15 +316,15 @@ public sealed record ReplicaContext
         if (ForNextEpoch.TryRemove(nameof(KeepStateMachineIf), out var condition)
             && ((Func<Epoch, bool>)condition)(next.Epoch))
         {
-            ForNextEpoch[nameof(OwnStateMachine)] = OwnMachine;
+            ForNextEpoch[nameof(OwnStateMachine)] = SharedMachine;
             StoreMonitor?.Members = next.Members;
         }
 
         return next with
         {
             FromLastEpoch = ForNextEpoch,
-            OwnMachine = ForNextEpoch.GetValueOrDefault(nameof(OwnStateMachine)) as StrongBox<IStateMachine?>
-                ?? next.OwnMachine,
+            SharedMachine = ForNextEpoch.GetValueOrDefault(nameof(OwnStateMachine)) as StrongBox<IStateMachine?>
+                ?? next.SharedMachine,
         };
     }
 
@@ -363,7 +363,7 @@ public sealed record ReplicaContext
     public ReplicaContext WithOwnRoles() => this with
     {
         Roles = new Dictionary<string, IActorRef>(StringComparer.Ordinal),
-        OwnMachine = new StrongBox<IStateMachine?>(),
+        SharedMachine = new StrongBox<IStateMachine?>(),
         ForNextEpoch = new ConcurrentDictionary<string, object>(StringComparer.Ordinal),
         FromLastEpoch = null,
         UnderRepair = new RepairFlag(),

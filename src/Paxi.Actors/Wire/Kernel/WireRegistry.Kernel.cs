@@ -14,9 +14,9 @@ public sealed partial class WireRegistry
         var registry = new WireRegistry();
         GatewayWire.Register(registry);
         EpochWire.Register(registry);
-        MachineBeat.Register(registry);
+        MachineHeartbeat.Register(registry);
         RefusalWire.Register(registry);
-        ConsentNote.Register(registry);
+        LevelAgreementNote.Register(registry);
         protocol.RegisterMessages(registry);
         QuotaNote.Register(registry);
         RangeWire.Register(registry);

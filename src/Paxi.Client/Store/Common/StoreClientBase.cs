@@ -33,6 +33,12 @@ internal abstract class StoreClientBase(TimeProvider time)
     public static void Detach(Func<Task> loop) =>
         ThreadPool.UnsafeQueueUserWorkItem(static loop => _ = loop(), loop, preferLocal: false);
 
+    /// <summary>Whether a scan cannot be served now. A watch then decides itself when to scan again.</summary>
+    public static bool IsRefusedScan(StoreCommand command, Reply reply) =>
+        command is ScanKeys && reply is { Outcome: Outcome.Failed, Store: null }
+        && reply.FailureKind is FailureKind.NoQuorum or FailureKind.Overloaded or FailureKind.Unavailable
+            or FailureKind.FailedPrecondition;
+
     /// <summary>
     /// Whether a retry may succeed: the command was not answered, a queue was full, or the replica is behind.
     /// </summary>
@@ -114,7 +120,7 @@ internal abstract class StoreClientBase(TimeProvider time)
                 onUnknownOutcome?.Invoke(reply);
             }
 
-            var isFinal = !IsTransient(reply) || KeyCursor.IsRefusedScan(command, reply);
+            var isFinal = !IsTransient(reply) || IsRefusedScan(command, reply);
             if (isFinal && !ended.IsCancellationRequested)
             {
                 throw Fault(reply, StoreBodies.IsReadOnly(command));

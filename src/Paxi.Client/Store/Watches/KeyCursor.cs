@@ -134,14 +134,8 @@ internal sealed class KeyCursor
             return !IsBestEffort;
         }
 
-        return IsRefusedScan(command, reply);
+        return StoreClientBase.IsRefusedScan(command, reply);
     }
-
-    /// <summary>Whether a scan cannot be served now. The cursor then decides itself when to scan again.</summary>
-    public static bool IsRefusedScan(StoreCommand command, Reply reply) =>
-        command is ScanKeys && reply is { Outcome: Outcome.Failed, Store: null }
-        && reply.FailureKind is FailureKind.NoQuorum or FailureKind.Overloaded or FailureKind.Unavailable
-            or FailureKind.FailedPrecondition;
 
     /// <summary>The command to send next.</summary>
     /// <param name="channel">The channel on which a read of changes waits, or <see cref="WatchHold.AtOnce"/>.</param>

@@ -134,7 +134,7 @@ internal sealed class PerKeyWatchReader(
             Store.ThrowIfEnded(cancellation);
             if (_keys.Survives(command, reply))
             {
-                _failures += KeyCursor.IsRefusedScan(command, reply) && !_keys.IsConfirming ? 1 : 0;
+                _failures += StoreClientBase.IsRefusedScan(command, reply) && !_keys.IsConfirming ? 1 : 0;
                 return reply;
             }
 

@@ -24,7 +24,7 @@ internal sealed class MonitoringPaths(Backend backend, CallGuard guard, EtcdMetr
         {
             if (guard.IsOn)
             {
-                var needed = path == "/metrics" ? new(Rights.Read | Rights.Monitor) : MethodAccess.Open;
+                var needed = path == "/metrics" ? new(Permissions.Read | Permissions.Monitor) : MethodAccess.Open;
                 caller = guard.Check(http, needed);
             }
         }

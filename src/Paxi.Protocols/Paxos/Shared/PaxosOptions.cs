@@ -67,7 +67,7 @@ internal sealed record PaxosOptions : ProtocolOptions
     /// <summary>
     /// The read timeout. A read is refused after this long without a lease, a quorum, or a decision of its slot.
     /// </summary>
-    public TimeSpan ReadPatience => 4 * ElectionTimeout;
+    public TimeSpan ReadTimeout => 4 * ElectionTimeout;
 
     /// <summary>A quorum read asks all acceptors at once, and not the nearest quorum first.</summary>
     internal bool ReadsAskAll { get; init; }
@@ -81,7 +81,7 @@ internal sealed record PaxosOptions : ProtocolOptions
         RetainBytes = RetainBytes,
         ChunkBytes = ChunkBytes,
         RetransmitInterval = RetransmitInterval,
-        LearnerPatience = 2 * ElectionTimeout,
+        LearnerTimeout = 2 * ElectionTimeout,
         Sessions = Sessions with { IsProposedOnce = !IsEphemeralLeader },
     };
 

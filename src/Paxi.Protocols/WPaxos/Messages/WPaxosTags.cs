@@ -15,7 +15,7 @@ internal static class WPaxosTags
     public const byte Decided = 70;
     public const byte StateRequest = 71;
     public const byte ObjectState = 72;
-    public const byte Beat = 73;
+    public const byte PeerHeartbeat = 73;
     public const byte TableRequest = 74;
     public const byte TableDigests = 75;
     public const byte TableEntries = 76;
@@ -27,7 +27,7 @@ internal static class WPaxosTags
     public const byte Holdings = 85;
     public const byte NoQuorum = 86;
     public const byte Demand = 87;
-    public const byte PartialBeat = 88;
+    public const byte PartialHeartbeat = 88;
     public const byte Renew = 89;
     public const byte Renewed = 90;
     public const byte ReleaseLease = 91;
@@ -40,7 +40,7 @@ internal static class WPaxosTags
     public const byte SweepCancelled = 99;
     public const byte ErasedSessionsRequest = 100;
     public const byte ErasedSessionsKnown = 101;
-    public const byte BeatDeferred = 102;
+    public const byte HeartbeatDeferred = 102;
     public const byte CopyAdvanced = 103;
     public const byte BulkStateRequest = 104;
     public const byte BulkStates = 105;

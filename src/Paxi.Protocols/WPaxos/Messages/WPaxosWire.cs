@@ -138,7 +138,7 @@ internal static partial class WPaxosWire
             static (message, writer) => WritePlaces(message.Places, writer),
             static (ref reader, from) => new(from, ReadPlaces(ref reader)));
         registry.Register(WPaxosTags.ObjectState, WPaxosRoles.Learner, WriteState, ReadState);
-        registry.Register<Beat>(WPaxosTags.Beat, WPaxosRoles.Peers, static (message, writer) =>
+        registry.Register<PeerHeartbeat>(WPaxosTags.PeerHeartbeat, WPaxosRoles.Peers, static (message, writer) =>
         {
             writer.VarInt(message.Objects);
             writer.UInt64(message.Digest);
@@ -146,13 +146,13 @@ internal static partial class WPaxosWire
         registry.Register<NoQuorum>(WPaxosTags.NoQuorum, WPaxosRoles.Peers,
             static (message, writer) => writer.Bool(message.HearsYou),
             static (ref reader, from) => new(from, reader.Bool()));
-        registry.Register<PartialBeat>(WPaxosTags.PartialBeat, WPaxosRoles.Peers, static (message, writer) =>
+        registry.Register<PartialHeartbeat>(WPaxosTags.PartialHeartbeat, WPaxosRoles.Peers, static (message, writer) =>
         {
-            writer.VarInt(message.Beat.Objects);
-            writer.UInt64(message.Beat.Digest);
+            writer.VarInt(message.PeerHeartbeat.Objects);
+            writer.UInt64(message.PeerHeartbeat.Digest);
             writer.UInt64(message.Reached.Bits);
         }, static (ref reader, from) => new(new(from, reader.VarInt(), reader.UInt64()), new(reader.UInt64())));
-        registry.Register<BeatDeferred>(WPaxosTags.BeatDeferred, WPaxosRoles.Peers,
+        registry.Register<HeartbeatDeferred>(WPaxosTags.HeartbeatDeferred, WPaxosRoles.Peers,
             static (message, writer) => writer.UInt32(message.Milliseconds),
             static (ref reader, from) => new(from, reader.UInt32()));
         registry.Register<StatePart>(WPaxosTags.StatePart, WPaxosRoles.Learner, static (message, writer) =>

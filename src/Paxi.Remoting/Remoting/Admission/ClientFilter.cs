@@ -50,9 +50,9 @@ internal sealed partial class ClientFilter(
     private readonly string? _shown = shown?.Subject;
     private readonly CommandFilter _commands = new(access, caller);
 
-    private bool HasAnyPermission => caller is { RightsOnAnyKey: not Rights.None };
+    private bool HasAnyPermission => caller is { PermissionsOnAnyKey: not Permissions.None };
 
-    private Rights Rights => caller?.Rights ?? Rights.None;
+    private Permissions Permissions => caller?.Permissions ?? Permissions.None;
 
     /// <returns>
     /// The part to pass to Akka, with its recipient's path, and the answer to the sender for the rest.
@@ -96,13 +96,13 @@ internal sealed partial class ClientFilter(
     }
 
     /// <summary>The error message that names which of these permissions the caller lacks.</summary>
-    public string Refusal(Rights needed) => caller?.Refusal(needed, _shown) ?? UnknownToken;
+    public string Refusal(Permissions needed) => caller?.Refusal(needed, _shown) ?? UnknownToken;
 
     /// <param name="what">The message of the exception that <see cref="Check"/> threw.</param>
     public void ReportStray(string what) => access.Refused.Report(
         peer,
         $"it sent {what}, "
-            + $"which no client sends{(Rights.HasFlag(Rights.Replicate) ? "" : $"; {Refusal(Rights.Replicate)}")}",
+            + $"which no client sends{(Permissions.HasFlag(Permissions.Replicate) ? "" : $"; {Refusal(Permissions.Replicate)}")}",
         "rights");
 
     /// <summary>Converts an actor selection into a direct message to the selected path.</summary>
@@ -155,17 +155,17 @@ internal sealed partial class ClientFilter(
     {
         null => (null, null),
         EpochRequest => (MayAny() ? payload : null, null),
-        StatusRequest => (May(Rights.Monitor) ? payload : null, null),
-        InjectFault => (May(Rights.Faults) ? payload : null, null),
-        ChangeMembers when May(Rights.Members) => (payload, null),
+        StatusRequest => (May(Permissions.Monitor) ? payload : null, null),
+        InjectFault => (May(Permissions.Faults) ? payload : null, null),
+        ChangeMembers when May(Permissions.Members) => (payload, null),
         ChangeMembers => (null, Write(new ChangeEnded(
-            new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Rights.Members)))),
+            new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Permissions.Members)))),
         var other => throw new WireFormatException($"a {other.GetType().Name}"),
     };
 
     private (AkkaPayload? Passed, AkkaPayload? Answer) CheckAdminRequest(AkkaPayload payload)
     {
-        if (AdminWire.RightsFor((AdminOperation)payload.Bytes.Span[0]) is not { } needed)
+        if (AdminWire.PermissionsFor((AdminOperation)payload.Bytes.Span[0]) is not { } needed)
         {
             return (null, payload with { Bytes = AdminWire.Unsupported });
         }
@@ -182,7 +182,7 @@ internal sealed partial class ClientFilter(
             return (null, payload with { Bytes = AdminWire.Failure(AdminOutcome.Denied, reason) });
         }
 
-        needed = needed == Rights.None && !HasAnyPermission ? Rights.Read : needed;
+        needed = needed == Permissions.None && !HasAnyPermission ? Permissions.Read : needed;
         return May(needed)
             ? (payload, null)
             : (null, payload with { Bytes = AdminWire.Failure(AdminOutcome.Denied, Refusal(needed)) });
@@ -241,10 +241,10 @@ internal sealed partial class ClientFilter(
         return Write(Denials.Of(session, reasons));
     }
 
-    private bool MayAny() => HasAnyPermission || May(Rights.Read);
+    private bool MayAny() => HasAnyPermission || May(Permissions.Read);
 
     /// <summary>Checks a permission, and reports it if it is missing.</summary>
-    private bool May(Rights needed)
+    private bool May(Permissions needed)
     {
         var isAllowed = caller?.May(needed) == true;
         if (!isAllowed)

@@ -13,7 +13,7 @@ namespace Paxi.Actors.Remoting;
 /// <param name="caller">Null for an unknown token.</param>
 internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
 {
-    private const Rights Both = Rights.Read | Rights.Write;
+    private const Permissions Both = Permissions.Read | Permissions.Write;
 
     /// <summary>Upper bounds for what a block adds to its commands: once, and for each command.</summary>
     private const int BlockHeaderBytes = 32, CommandHeaderBytes = 16;
@@ -21,8 +21,8 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
     /// <summary>Control characters, which make the key of a probe one that no program stores.</summary>
     private static readonly byte[] AbsentEnding = [1, 2, 3, 4];
 
-    private readonly Rights _onAllKeys = caller?.Rights ?? Rights.None;
-    private readonly bool _readsAnyKey = caller?.RightsOnAnyKey.HasFlag(Rights.Read) == true;
+    private readonly Permissions _onAllKeys = caller?.Permissions ?? Permissions.None;
+    private readonly bool _readsAnyKey = caller?.PermissionsOnAnyKey.HasFlag(Permissions.Read) == true;
 
     /// <summary>False until the replica has started, if the decision needs its state machine.</summary>
     public bool CanDecide => _onAllKeys.HasFlag(Both) || !_readsAnyKey || access.KnowsCommands;
@@ -30,7 +30,7 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
     /// <summary>A quick test that allocates nothing.</summary>
     public bool AllowsAll(BatchReader block)
     {
-        while (!_onAllKeys.HasFlag(Rights.Members) && block.NextCommand())
+        while (!_onAllKeys.HasFlag(Permissions.Members) && block.NextCommand())
         {
             if (IsAdministrative(block.Body))
             {
@@ -99,18 +99,18 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
     {
         if (_onAllKeys.HasFlag(Both))
         {
-            return IsAdministrative(body) && !_onAllKeys.HasFlag(Rights.Members) ? new Denial(Rights.Members) : null;
+            return IsAdministrative(body) && !_onAllKeys.HasFlag(Permissions.Members) ? new Denial(Permissions.Members) : null;
         }
 
         // An empty body opens the session, which needs only the permission to read.
         if (!_readsAnyKey || body.IsEmpty)
         {
-            return _readsAnyKey ? null : new Denial(Rights.Read);
+            return _readsAnyKey ? null : new Denial(Permissions.Read);
         }
 
         if (!caller!.HasKeyGrants || !access.IsStore || CommandDecoder.TryDecode(body) is not { } command)
         {
-            return _onAllKeys.HasFlag(Rights.Read) && access.IsRead(body) ? null : new Denial(Both);
+            return _onAllKeys.HasFlag(Permissions.Read) && access.IsRead(body) ? null : new Denial(Both);
         }
 
         var rules = new CommandAccess(caller, isClientPort: true);

@@ -107,11 +107,11 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
             }
 
             var caller = trust.Rules.Identify(handshake.Cookie, certificate);
-            if (caller is null or { RightsOnAnyKey: Rights.None })
+            if (caller is null or { PermissionsOnAnyKey: Permissions.None })
             {
                 isKnown = true;
                 var filter = new ClientFilter(system, _access, caller, peer, certificate);
-                var needed = IsFromReplica(frame, own) ? Rights.Replicate : Rights.Read;
+                var needed = IsFromReplica(frame, own) ? Permissions.Replicate : Permissions.Read;
                 var denial = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), filter.Refusal(needed));
                 await WriteFrameAsync(stream, MarkIfForeign(denial.ToFrame(), frame), end.Token).ConfigureAwait(false);
                 await RejectAsync(stream, filter, handshake.Origin, end.Token).ConfigureAwait(false);
@@ -127,7 +127,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
             }
 
             var host = CallerHost.Of(from.Address, ((IPEndPoint)socket.LocalEndPoint!).Address, handshake.Origin.Host);
-            var isReplica = caller.May(Rights.Replicate) && trust.MayHostReplica(handshake.Origin)
+            var isReplica = caller.May(Permissions.Replicate) && trust.MayHostReplica(handshake.Origin)
                 && PeerInfo.Find(frame) is not { IsClient: true };
             var slot = isReplica ? null : Clients.TryTake();
             if (!isReplica && slot is null)

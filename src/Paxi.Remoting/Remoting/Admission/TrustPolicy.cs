@@ -92,7 +92,7 @@ internal sealed class TrustPolicy
     /// Whether an inbound peer is restricted to client messages. If credentials are in use, Paxi's own client always
     /// is, regardless of its permissions. It is then never dialled, so it needs no server certificate and no open port.
     /// </summary>
-    public bool IsCaller(Caller caller, AkkaHandshake handshake) => !caller.May(Rights.Replicate)
+    public bool IsCaller(Caller caller, AkkaHandshake handshake) => !caller.May(Permissions.Replicate)
         || (IsOwnClient(handshake) && (Tls is not null || Rules.IsOn || handshake.Cookie.Length > 0));
 
     /// <summary>Whether an inbound peer is Paxi's own client, and gets its replies on the same connection.</summary>
@@ -133,9 +133,9 @@ internal sealed class TrustPolicy
 
         // A replica that authenticates by token presents none when it is dialled, so it is trusted for its address.
         return !isReplicas ? (caller, null)
-            : caller.May(Rights.Replicate) ? (caller, Token)
+            : caller.May(Permissions.Replicate) ? (caller, Token)
             : caller.Name == Caller.AnonymousName && !ReplicasUseCertificates()
-                ? (caller with { Rights = Rights.All }, Token)
+                ? (caller with { Permissions = Permissions.All }, Token)
             : (null, null);
     }
 
@@ -157,5 +157,5 @@ internal sealed class TrustPolicy
         certificate.GetCertHashString(System.Security.Cryptography.HashAlgorithmName.SHA256);
 
     private bool ReplicasUseCertificates() =>
-        Access.OwnCertificate() is { } own && Rules.Identify(null, own)!.May(Rights.Replicate);
+        Access.OwnCertificate() is { } own && Rules.Identify(null, own)!.May(Permissions.Replicate);
 }

@@ -810,7 +810,7 @@ public sealed class SimulatedCluster : IDisposable
         Registry = _registry,
         StateMachine = () => Ledger.Create(node.Id),
         StateMachineOf = log => Ledger.Create(node.Id, log),
-        OwnMachine = (Ledger.Machines.GetValueOrDefault(node.Id) ?? _options.StateMachine)?.Invoke()
+        CustomStateMachine = (Ledger.Machines.GetValueOrDefault(node.Id) ?? _options.StateMachine)?.Invoke()
             is { } own and not KeyValueStore
             ? own
             : null,

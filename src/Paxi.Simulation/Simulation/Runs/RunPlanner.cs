@@ -70,7 +70,7 @@ internal static class RunPlanner
             ? SettingsGenerator.Generate(random.Fork("settings"), sizes.Length, sizes.Sum(), protocol)
             : "";
         settings += options.Faults.IsSwarm && HasRevisions(protocol, options)
-            ? StoreMix.DrawSettings(random.Fork("store"))
+            ? StoreMix.SampleSettings(random.Fork("store"))
             : "";
         var section = Reference.Section(ConfigurationFactory.ParseString(settings + given));
         var (drift, timeout) = (section.GetLong("lease.max-drift"), section.GetTimeSpan("election-timeout"));

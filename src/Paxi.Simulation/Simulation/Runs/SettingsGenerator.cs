@@ -54,7 +54,7 @@ internal static class SettingsGenerator
         SampleOwners(random.Fork("owners"), zones, Add);
         SampleGroups(random.Fork("groups"), replicas, Add);
         var own = random.Fork("protocol");
-        foreach (var (key, values) in protocol.Settings.Drawn)
+        foreach (var (key, values) in protocol.Settings.Sampled)
         {
             Add(protocol.Settings.PathOf(key), values[own.Next(values.Count)]);
         }

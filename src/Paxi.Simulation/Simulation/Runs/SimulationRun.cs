@@ -55,11 +55,11 @@ public sealed class SimulationRun : IDisposable
     {
         RunPlanner.CheckWorkload(protocol, options);
         var random = new SeededRandom(options.Seed);
-        var plan = options.Plan ?? DrawPlan(protocol, options);
+        var plan = options.Plan ?? SamplePlan(protocol, options);
         var sizes = plan.ZoneSizes.IsEmpty ? options.Sizes : plan.ZoneSizes;
-        var workload = DrawWorkload(protocol, options, plan, sizes, random);
+        var workload = SampleWorkload(protocol, options, plan, sizes, random);
         var steps = options.Steps is { } output ? new StepWriter(output) : null;
-        _cluster = new SimulatedCluster(protocol, DrawCluster(options, plan, sizes, random, steps));
+        _cluster = new SimulatedCluster(protocol, SampleCluster(options, plan, sizes, random, steps));
         _cluster.Tolerates = Tolerated.Everything;
         steps?.Describe(_cluster, options, workload);
         _run = new RunContext(options, plan, sizes, workload, _cluster);
@@ -94,7 +94,7 @@ public sealed class SimulationRun : IDisposable
     /// <exception cref="ArgumentException">
     /// <see cref="RunOptions.Settings"/> are wrong; the message is one line.
     /// </exception>
-    internal static FaultPlan DrawPlan(IProtocol protocol, RunOptions options)
+    internal static FaultPlan SamplePlan(IProtocol protocol, RunOptions options)
     {
         ArgumentNullException.ThrowIfNull(protocol);
         ArgumentNullException.ThrowIfNull(options);
@@ -115,11 +115,11 @@ public sealed class SimulationRun : IDisposable
         return report;
     }
 
-    private static Workload DrawWorkload(
+    private static Workload SampleWorkload(
         IProtocol protocol, RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random)
     {
         var workload = Workload
-            .Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, sizes.Length)
+            .Sample(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, sizes.Length)
             .With(plan.Focus, random.Fork("focus"));
         workload = RunPlanner.Sweeps(plan) ? workload.WithDeadKeys() : workload;
         workload = plan.StressesLeases ? workload.WithLeasedReads() : workload;
@@ -127,12 +127,12 @@ public sealed class SimulationRun : IDisposable
         return (plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with
         {
             CustomCommands = CustomMachineRun.Commands(protocol, options, plan, sizes),
-            Store = RunPlanner.HasRevisions(protocol, options) ? StoreMix.Draw(random.Fork("store")) : null,
+            Store = RunPlanner.HasRevisions(protocol, options) ? StoreMix.Sample(random.Fork("store")) : null,
             SendsConditionals = options.Workload == WorkloadKind.Store && !RunPlanner.HasRevisions(protocol, options),
         };
     }
 
-    internal static ClusterOptions DrawCluster(
+    internal static ClusterOptions SampleCluster(
         RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random, StepWriter? steps) => new()
         {
             // Only a new cluster starts at the feature level that retirement needs.

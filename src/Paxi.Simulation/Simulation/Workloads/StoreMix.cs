@@ -27,7 +27,7 @@ internal sealed record StoreMix
     /// <summary>They are assigned to the clients in rotation.</summary>
     public required IReadOnlyList<StoreRole> Roles { get; init; }
 
-    public static StoreMix Draw(SeededRandom random)
+    public static StoreMix Sample(SeededRandom random)
     {
         T Pick<T>(params T[] values) => values[random.Next(values.Length)];
         var all = Enum.GetValues<StoreRole>();
@@ -46,7 +46,7 @@ internal sealed record StoreMix
     /// <summary>
     /// HOCON for the section <c>paxi</c>. Half of the runs limit the history to at most a few hundred revisions.
     /// </summary>
-    public static string DrawSettings(SeededRandom random) =>
+    public static string SampleSettings(SeededRandom random) =>
         random.Next(2) == 0 ? "" : $"store.history-bytes = {new[] { "100", "1k", "4k", "16k" }[random.Next(4)]}\n";
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,

@@ -142,7 +142,7 @@ public sealed record Workload
     private Workload Fewer(int times) =>
         this with { Operations = Math.Max(1, Operations / times), Think = Think * times };
 
-    internal static Workload Draw(
+    internal static Workload Sample(
         SeededRandom random, int operations, int clients, ProtocolPromises promises, int zones = 1)
     {
         T Pick<T>(params T[] values) => values[random.Next(values.Length)];

@@ -48,10 +48,10 @@ public abstract class EpochComponentSpec
 
     /// <summary>A peer proves that it is alive and synced in the current epoch.</summary>
     internal void Hear(ReplicaId peer, params ReplicaId[] missed) =>
-        Hear(new EpochBeat(peer, Current.Number, IsSynced: true) { Missed = [.. missed] }, ClusterId, JournalOf(peer));
+        Hear(new EpochHeartbeat(peer, Current.Number, IsSynced: true) { Missed = [.. missed] }, ClusterId, JournalOf(peer));
 
     /// <summary>A peer reports an empty journal.</summary>
-    internal void HearNew(ReplicaId peer) => Hear(new EpochBeat(peer, 0, IsSynced: false), 0, JournalOf(peer) + 100);
+    internal void HearNew(ReplicaId peer) => Hear(new EpochHeartbeat(peer, 0, IsSynced: false), 0, JournalOf(peer) + 100);
 
     /// <summary>The replica learns an epoch, and the journal stores it.</summary>
     internal void Enter(Epoch epoch)
@@ -62,7 +62,7 @@ public abstract class EpochComponentSpec
 
     internal string LastDenial() => Assert.IsType<VoteDenied>(Host.ToReplica[^1]).Reason;
 
-    private void Hear(EpochBeat heartbeat, ulong cluster, ulong journal)
+    private void Hear(EpochHeartbeat heartbeat, ulong cluster, ulong journal)
     {
         Parts.Peers.Note(heartbeat.From, heartbeat.Number, heartbeat.IsSynced, Host.Now);
         Parts.Liveness.OnHeartbeat(heartbeat);

@@ -16,7 +16,7 @@ public sealed class EpochHeartbeatsTests : EpochComponentSpec
             Parts.Heartbeats.OnInterval(isChanging);
         }
 
-        Assert.Equal(expected, Host.RecipientsOf<EpochBeat>().Count(to => to == B));
+        Assert.Equal(expected, Host.RecipientsOf<EpochHeartbeat>().Count(to => to == B));
         Assert.Equal([A, B, C], Host.RecipientsOf<EpochIdentity>());
     }
 
@@ -39,10 +39,10 @@ public sealed class EpochHeartbeatsTests : EpochComponentSpec
         Start();
         Parts.Learner.Learn(B, Current.ToJoint([A, B]));
         Parts.Heartbeats.Send(B, withIdentity: false);
-        Assert.Equal(1, Host.SentOf<EpochBeat>()[^1].Number);
+        Assert.Equal(1, Host.SentOf<EpochHeartbeat>()[^1].Number);
 
         Parts.Activator.TryActivate(Current);
-        Assert.Equal(2, Host.SentOf<EpochBeat>()[^1].Number);
+        Assert.Equal(2, Host.SentOf<EpochHeartbeat>()[^1].Number);
     }
 
     [Fact]

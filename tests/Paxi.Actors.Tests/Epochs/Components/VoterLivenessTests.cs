@@ -11,10 +11,10 @@ public sealed class VoterLivenessTests : EpochComponentSpec
         Start(WithInSyncSet);
         Host.Pass(2);
         Parts.Echoes.BeginRound();
-        Parts.Liveness.OnHeartbeat(new EpochBeat(B, 1, IsSynced: true));
+        Parts.Liveness.OnHeartbeat(new EpochHeartbeat(B, 1, IsSynced: true));
         Assert.Equal([B, C], Parts.Liveness.Unreachable().ToArray());
 
-        Parts.Echoes.OnEcho(new EpochPulse(B, 1, Round: 5, Heard: Parts.Echoes.EchoTo(B).Round));
+        Parts.Echoes.OnEcho(new HeartbeatEcho(B, 1, Round: 5, Heard: Parts.Echoes.EchoTo(B).Round));
         Assert.Equal([C], Parts.Liveness.Unreachable().ToArray());
         Assert.Equal(5, Parts.Echoes.EchoTo(B).Heard);
     }

@@ -16,7 +16,7 @@ public sealed class VoterReplacementTests : EpochComponentSpec
             Parts.Replacement.OnInterval();
         }
 
-        Assert.Equal([B, C, B], Host.RecipientsOf<SeatRequest>());
+        Assert.Equal([B, C, B], Host.RecipientsOf<AdmitJournal>());
     }
 
     [Fact]
@@ -34,11 +34,11 @@ public sealed class VoterReplacementTests : EpochComponentSpec
             }
         }
 
-        Assert.Empty(Host.RecipientsOf<SeatRequest>());
+        Assert.Empty(Host.RecipientsOf<AdmitJournal>());
 
         Answer(B);
         Parts.Replacement.OnInterval();
-        Assert.Single(Host.RecipientsOf<SeatRequest>());
+        Assert.Single(Host.RecipientsOf<AdmitJournal>());
     }
 
     [Fact]
@@ -46,7 +46,7 @@ public sealed class VoterReplacementTests : EpochComponentSpec
     {
         StartNew();
         Parts.Learner.Learn(B, EpochOf(1, [A, B, C]));
-        Parts.Replacement.OnRefusal(new SeatRefusal(B, "not\nnow"));
+        Parts.Replacement.OnRefusal(new AdmissionRefusal(B, "not\nnow"));
         Assert.EndsWith("not now", LastDenial());
     }
 
@@ -54,8 +54,8 @@ public sealed class VoterReplacementTests : EpochComponentSpec
     public void A_voter_begins_a_change_only_for_a_journal_that_the_epoch_does_not_list()
     {
         Start();
-        Assert.False(Parts.Replacement.OnRequest(new SeatRequest(C, JournalOf(C))));
-        Assert.True(Parts.Replacement.OnRequest(new SeatRequest(C, 99)));
+        Assert.False(Parts.Replacement.OnRequest(new AdmitJournal(C, JournalOf(C))));
+        Assert.True(Parts.Replacement.OnRequest(new AdmitJournal(C, 99)));
         Assert.True(Parts.Changer.IsActive);
     }
 
@@ -63,8 +63,8 @@ public sealed class VoterReplacementTests : EpochComponentSpec
     public void A_request_is_refused_where_changes_are_switched_off()
     {
         Start(new EpochOptions { TakesRequests = false });
-        Assert.False(Parts.Replacement.OnRequest(new SeatRequest(C, 99)));
-        Assert.Equal([C], Host.RecipientsOf<SeatRefusal>());
+        Assert.False(Parts.Replacement.OnRequest(new AdmitJournal(C, 99)));
+        Assert.Equal([C], Host.RecipientsOf<AdmissionRefusal>());
     }
 
     private void Answer(params ReplicaId[] voters) =>

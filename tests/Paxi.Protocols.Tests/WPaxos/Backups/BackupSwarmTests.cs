@@ -76,10 +76,10 @@ public sealed class BackupSwarmTests(ITestOutputHelper output)
             Settings = "store.reclaim-bytes = 1, sessions.result-retention = 1s",
             MoreChecks = () => [history],
         };
-        var plan = SimulationRun.DrawPlan(protocol, options);
+        var plan = SimulationRun.SamplePlan(protocol, options);
         var sizes = plan.ZoneSizes.IsEmpty ? options.Sizes : plan.ZoneSizes;
         using var disposed = cluster = new SimulatedCluster(
-            protocol, SimulationRun.DrawCluster(options, plan, sizes, random, steps: null) with { IsNew = true });
+            protocol, SimulationRun.SampleCluster(options, plan, sizes, random, steps: null) with { IsNew = true });
         cluster.Tolerates = Tolerated.Everything;
         var (world, injector) = (cluster.World, new FaultInjector(cluster, plan.Conditions));
         var violations = new List<string>();

@@ -233,7 +233,7 @@ internal sealed class OwnershipChanges(
             return;
         }
 
-        var draws = unsettled.AreRecovered ? 0 : MaxRandomTakeOvers;
+        var samples = unsettled.AreRecovered ? 0 : MaxRandomTakeOvers;
 
         // Without a quorum nothing can be settled, and an owner that can still commit would lose the object.
         foreach (var (key, reported) in unsettled.Objects.Where(open => router.VotersOf(open.Object).CanPrepare))
@@ -254,6 +254,6 @@ internal sealed class OwnershipChanges(
             }
         }
 
-        bool IsChosenAtRandom() => draws-- > 0 && router.Random.Next(TakeOverOdds) == 0;
+        bool IsChosenAtRandom() => samples-- > 0 && router.Random.Next(TakeOverOdds) == 0;
     }
 }

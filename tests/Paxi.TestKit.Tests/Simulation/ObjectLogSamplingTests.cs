@@ -7,7 +7,7 @@ namespace Paxi.TestKit.Tests.Simulation;
 
 /// <summary>What the swarm draws where each object has a log, and what can be told to it.</summary>
 [Trait("Category", "medium")]
-public sealed class ObjectLogDrawTests
+public sealed class ObjectLogSamplingTests
 {
     [Fact]
     public void Every_grid_that_is_drawn_can_run()
@@ -60,5 +60,5 @@ public sealed class ObjectLogDrawTests
     private static Config Settings(FaultPlan plan) => Reference.Section(ConfigurationFactory.ParseString(plan.Settings));
 
     private static FaultPlan[] Plans(string algorithm, RunOptions options) =>
-        [.. Enumerable.Range(1, 200).Select(seed => SimulationRun.DrawPlan(TestProtocols.Find(algorithm), options with { Seed = (ulong)seed }))];
+        [.. Enumerable.Range(1, 200).Select(seed => SimulationRun.SamplePlan(TestProtocols.Find(algorithm), options with { Seed = (ulong)seed }))];
 }

@@ -6,7 +6,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Tests.OwnMachines;
+namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>Three simulated replicas of a state machine whose commands are text, and a spare one.</summary>
 internal sealed class MachineCluster : IDisposable

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Paxi.TestKit.Tests.Simulation;
 
-public sealed class FaultDrawTests
+public sealed class FaultSamplingTests
 {
     private const long MaxDrift = 1_000;
 

@@ -8,7 +8,7 @@ namespace Paxi.Protocols.Zones;
 /// so that a dead zone delays no other, and copies delay no step that a client waits for.
 /// </summary>
 /// <param name="retry">The delay after the first attempt. It doubles up to eight times this value.</param>
-internal sealed class Errands(TimeSpan retry)
+internal sealed class PendingSteps(TimeSpan retry)
 {
     /// <summary>The size of a window, which is also the approximate size limit of a message.</summary>
     public const int MaxBytes = 512 << 10;
@@ -33,11 +33,11 @@ internal sealed class Errands(TimeSpan retry)
 
     /// <summary>Sets or clears an object's pending step. An unchanged step keeps its schedule.</summary>
     /// <param name="from">The earliest time at which the step may be sent.</param>
-    public void Set(ObjectKey key, Errand? errand, TimeSpan from)
+    public void Set(ObjectKey key, PendingStep? pendingStep, TimeSpan from)
     {
         if (_open.TryGetValue(key, out var open))
         {
-            if (open.Errand == errand)
+            if (open.PendingStep == pendingStep)
             {
                 return;
             }
@@ -48,11 +48,11 @@ internal sealed class Errands(TimeSpan retry)
             SetSize(open, 0);
         }
 
-        if (errand is not null)
+        if (pendingStep is not null)
         {
-            var way = (errand.Group, errand.Step.Verb);
+            var way = (pendingStep.Group, pendingStep.Step.Verb);
             var window = _windows.GetValueOrDefault(way) ?? (_windows[way] = new Window());
-            _open.Add(key, open = new Open(errand, window, ++_numbers, from) { Due = from + errand.Delay });
+            _open.Add(key, open = new Open(pendingStep, window, ++_numbers, from) { Due = from + pendingStep.Delay });
             _byTime.Add(open);
         }
     }
@@ -60,17 +60,17 @@ internal sealed class Errands(TimeSpan retry)
     /// <summary>Records the real sizes of copies, and queues those that did not fit the reply again.</summary>
     public void Take(Copied copied, TimeSpan now)
     {
-        foreach (var errand in copied.Filled)
+        foreach (var pendingStep in copied.Filled)
         {
-            if (_open.GetValueOrDefault(errand.Step.Object) is { Errand.IsCopy: true, Bytes: > 0 } open)
+            if (_open.GetValueOrDefault(pendingStep.Step.Object) is { PendingStep.IsCopy: true, Bytes: > 0 } open)
             {
-                SetSize(open, errand.Step.SizeHint);
+                SetSize(open, pendingStep.Step.SizeHint);
             }
         }
 
         foreach (var key in copied.Left)
         {
-            if (_open.GetValueOrDefault(key) is { Errand.IsCopy: true, Bytes: > 0 } open)
+            if (_open.GetValueOrDefault(key) is { PendingStep.IsCopy: true, Bytes: > 0 } open)
             {
                 open.Tries = 0;
                 Move(open, now);
@@ -82,7 +82,7 @@ internal sealed class Errands(TimeSpan retry)
     /// <summary>Frees the window of an oversized object's copy. It is retried, because the object may shrink.</summary>
     public void Take(TooLarge large)
     {
-        if (_open.GetValueOrDefault(large.Object) is { Errand.IsCopy: true, Bytes: > 0 } open)
+        if (_open.GetValueOrDefault(large.Object) is { PendingStep.IsCopy: true, Bytes: > 0 } open)
         {
             SetSize(open, 1);
         }
@@ -92,16 +92,16 @@ internal sealed class Errands(TimeSpan retry)
     /// <param name="group">The group whose steps are retried; null for all.</param>
     public void RetryNow(int? group, TimeSpan now)
     {
-        foreach (var open in _byTime.Where(open => group is null || open.Errand.Group == group).ToArray())
+        foreach (var open in _byTime.Where(open => group is null || open.PendingStep.Group == group).ToArray())
         {
             open.Tries = 0;
             Move(open, now);
         }
     }
 
-    public List<Errand> TakeDue(TimeSpan now)
+    public List<PendingStep> TakeDue(TimeSpan now)
     {
-        var due = new List<Errand>();
+        var due = new List<PendingStep>();
         while (_byTime.Min is { } open && open.Due <= now)
         {
             if (open.Bytes == 0)
@@ -112,8 +112,8 @@ internal sealed class Errands(TimeSpan retry)
                 continue;
             }
 
-            var errand = open.Errand.Instead is var (after, other) && now - open.Since > after ? other : open.Errand;
-            due.Add(open.Tries % 2 == 0 ? errand : errand with { IsDetour = true });
+            var pendingStep = open.PendingStep.Instead is var (after, other) && now - open.Since > after ? other : open.PendingStep;
+            due.Add(open.Tries % 2 == 0 ? pendingStep : pendingStep with { IsDetour = true });
             Move(open, now + (retry * (1 << (int)Math.Min(open.Tries++, MaxDoublings))));
         }
 
@@ -132,7 +132,7 @@ internal sealed class Errands(TimeSpan retry)
         while (window.Bytes < MaxBytes && window.Waiting.Min is { } next)
         {
             window.Waiting.Remove(next);
-            next.Bytes = next.Errand.Step.SizeHint;
+            next.Bytes = next.PendingStep.Step.SizeHint;
             window.Bytes += next.Bytes;
             _byTime.Add(next);
         }
@@ -152,7 +152,7 @@ internal sealed class Errands(TimeSpan retry)
         public long Bytes { get; set; }
     }
 
-    private sealed record Open(Errand Errand, Window Window, long Number, TimeSpan Since)
+    private sealed record Open(PendingStep PendingStep, Window Window, long Number, TimeSpan Since)
     {
         public TimeSpan Due { get; set; }
 

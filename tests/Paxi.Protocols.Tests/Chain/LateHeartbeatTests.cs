@@ -6,7 +6,7 @@ using Xunit;
 namespace Paxi.Protocols.Tests.Chain;
 
 /// <summary>What a replica sent before it died comes for a while after: it is no sign of life, and nobody waits for the replica because of it.</summary>
-public sealed class LateBeatTests
+public sealed class LateHeartbeatTests
 {
     private static readonly TimeSpan s_silence = TimeSpan.FromMilliseconds(600);
 

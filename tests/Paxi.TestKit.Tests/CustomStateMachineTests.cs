@@ -12,7 +12,7 @@ namespace Paxi.TestKit.Tests;
 
 /// <summary>A state machine of one's own in the simulator: a right one passes, and each kind of wrong one is caught.</summary>
 [Trait("Category", "medium")]
-public sealed class OwnMachineTests
+public sealed class CustomStateMachineTests
 {
     private const int Seeds = 3;
 

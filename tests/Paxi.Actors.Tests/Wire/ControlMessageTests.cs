@@ -11,14 +11,14 @@ using Xunit;
 namespace Paxi.Actors.Tests.Wire;
 
 /// <summary>What travels through Hyperion, and what does not.</summary>
-public sealed class ColdMessageTests : IDisposable
+public sealed class ControlMessageTests : IDisposable
 {
     private static readonly ReplicaId Two = new(1, 2);
 
     private readonly ActorSystem _system =
         ActorSystem.Create("cold", ConfigurationFactory.ParseString("paxi.admin = on").WithFallback(Reference.Whole));
 
-    public static TheoryData<IColdMessage> Messages =>
+    public static TheoryData<IControlMessage> Messages =>
     [
         StatusRequest.Instance,
         new ReplicaStatus(Two, ReplicaState.Running, "", []),
@@ -40,7 +40,7 @@ public sealed class ColdMessageTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Messages))]
-    public void Every_message_of_the_list_comes_out_as_it_went_in(IColdMessage message)
+    public void Every_message_of_the_list_comes_out_as_it_went_in(IControlMessage message)
     {
         if (message is ReplicaStatus { Roles.Count: 0 } status)
         {
@@ -85,14 +85,14 @@ public sealed class ColdMessageTests : IDisposable
     [Fact]
     public void A_part_of_a_message_is_no_message()
     {
-        var part = new HyperionCodec(KernelMessages.Cold).Write(new CrashFault(TimeSpan.Zero));
+        var part = new HyperionCodec(KernelMessages.Control).Write(new CrashFault(TimeSpan.Zero));
         Assert.Throws<WireFormatException>(() => _system.Serialization.Deserialize(part, HyperionSerializer.FixedIdentifier, ""));
     }
 
     [Fact]
     public void A_foreign_type_is_refused_on_both_sides()
     {
-        var codec = new HyperionCodec(KernelMessages.Cold);
+        var codec = new HyperionCodec(KernelMessages.Control);
         Assert.Throws<WireFormatException>(() => codec.Write(new Uri("http://127.0.0.1")));
         using var stream = new MemoryStream();
         new Hyperion.Serializer().Serialize(new Uri("http://127.0.0.1"), stream);
@@ -117,7 +117,7 @@ public sealed class ColdMessageTests : IDisposable
     [Fact]
     public void Forged_nesting_is_refused_before_the_stack_ends()
     {
-        var codec = new HyperionCodec(KernelMessages.Cold);
+        var codec = new HyperionCodec(KernelMessages.Control);
         var number = codec.Write(new InjectFault(new CrashFault(TimeSpan.Zero)))[1];
         var forged = new byte[HyperionCodec.MaxBytes];
         for (var at = 0; at + 2 < forged.Length; at += 3)

@@ -2,7 +2,7 @@ namespace Paxi.Actors.Security;
 
 /// <summary>The permissions of a caller. They are written in lower case in the configuration and in messages.</summary>
 [Flags]
-internal enum Rights
+internal enum Permissions
 {
     /// <summary>Nothing.</summary>
     None = 0,

@@ -9,7 +9,7 @@ using Paxi.Protocols;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
-namespace Paxi.TestKit.Tests.OwnMachines;
+namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>Replicas find by their hashes that one of them went astray, and find nothing where none did.</summary>
 [Trait("Category", "medium")]
@@ -17,7 +17,7 @@ public sealed class HashTests
 {
     private static readonly string[] Voters = ["1.1", "2.1", "3.1"];
 
-    public static TheoryData<string> Ordering => OwnMachineTests.Ordering;
+    public static TheoryData<string> Ordering => CustomStateMachineTests.Ordering;
 
     /// <summary>
     /// Without those whose zones keep their objects to themselves: with one replica in a zone nobody holds the same.

@@ -13,7 +13,7 @@ using Paxi.Protocols;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
-namespace Paxi.TestKit.Tests.OwnMachines;
+namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>A rolling upgrade of a state machine: no replica executes what another refuses.</summary>
 [Trait("Category", "medium")]
@@ -22,7 +22,7 @@ public sealed class VersionTests
     private const string FromPeer = "has executed";
     private const string Lacks = "Failed: refused: the command needs version 2 of the state machine, and replica 3.1 ";
 
-    public static TheoryData<string> Ordering => OwnMachineTests.Ordering;
+    public static TheoryData<string> Ordering => CustomStateMachineTests.Ordering;
 
     [Theory]
     [MemberData(nameof(Ordering))]

@@ -43,7 +43,7 @@ public sealed class RuledReplica : IAsyncLifetime
     public async Task InitializeAsync()
     {
         Node = new SecureNode(Authority.Issue("replica"), Rules).WithReplica();
-        await PaxiExtension.Get(Node.System).Client.SendAsync(new Set("k", new byte[] { 1 }) { Timeout = SecureNode.Patience });
+        await PaxiExtension.Get(Node.System).Client.SendAsync(new Set("k", new byte[] { 1 }) { Timeout = SecureNode.WaitTimeout });
     }
 
     public async Task DisposeAsync()
@@ -55,7 +55,7 @@ public sealed class RuledReplica : IAsyncLifetime
 
 /// <summary>What callers get done on Akka.Remote, and what they do not, however they ask.</summary>
 [Trait("Category", "medium")]
-public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledReplica>
+public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<RuledReplica>
 {
     private const string Own = "akka.ssl.tcp://somebody@127.0.0.1:1";
 
@@ -72,7 +72,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
         Conditional reading = new([Condition.Present("k")], [scan], []);
         foreach (var read in (StoreCommand[])[scan, reading, new ReadChanges([KeyRange.All], 0), new ListLeases(), new GetStoreStatus()])
         {
-            Assert.Null((await client.SendAsync(read with { Timeout = SecureNode.Patience })).Error);
+            Assert.Null((await client.SendAsync(read with { Timeout = SecureNode.WaitTimeout })).Error);
         }
 
         StoreCommand[] writes =
@@ -82,7 +82,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
         ];
         foreach (var write in writes)
         {
-            var reply = await client.SendAsync(write with { Timeout = SecureNode.Patience });
+            var reply = await client.SendAsync(write with { Timeout = SecureNode.WaitTimeout });
             Assert.Contains("reader lacks the permission write", reply.Error, StringComparison.Ordinal);
         }
     }
@@ -93,7 +93,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     [Trait("Category", "processes")]
     public async Task Watches_and_scans_need_the_permission_to_read_and_no_other(string protocol)
     {
-        using var timeout = new CancellationTokenSource(SecureNode.Patience);
+        using var timeout = new CancellationTokenSource(SecureNode.WaitTimeout);
         await using var node = new SecureNode(Authority.Issue("replica"), RuledReplica.Rules).WithReplica(protocol);
         await using var reader = node.Connect(Authority.Issue("any"), "of-reader");
         await using var feeder = node.Connect(Authority.Issue("any"), "of-feeder");
@@ -137,14 +137,14 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
         ];
         foreach (var change in changes)
         {
-            var command = change with { Timeout = SecureNode.Patience };
+            var command = change with { Timeout = SecureNode.WaitTimeout };
             var (denied, other) = (writer.SendAsync(command), writer.SendAsync(new Set("beside", default)));
             Assert.Contains("writer lacks the permission members", (await denied).Error, StringComparison.Ordinal);
             Assert.Null((await other).Error);
             Assert.Null((await admin.SendAsync(command)).Error);
         }
 
-        Assert.Null((await writer.SendAsync(new GetRetention { Timeout = SecureNode.Patience })).Error);
+        Assert.Null((await writer.SendAsync(new GetRetention { Timeout = SecureNode.WaitTimeout })).Error);
     }
 
     [Theory]
@@ -352,7 +352,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
         await using var open = new SecureNode(null, Token, ports, 1).WithReplica();
 
         var failure = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => PaxiExtension.Get(open.System).WhenReadyAsync().WaitAsync(SecureNode.Patience));
+            () => PaxiExtension.Get(open.System).WhenReadyAsync().WaitAsync(SecureNode.WaitTimeout));
         Assert.Contains("has no users", failure.Message, StringComparison.Ordinal);
     }
 

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.TestKit.Tests.OwnMachines;
+namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>
 /// Files of blanks: <c>put NAME LENGTH</c>, <c>drop NAME</c>, <c>size NAME</c>. It has only what every state machine has.

@@ -7,7 +7,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
 using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Tests.OwnMachines;
+namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>Simulated replicas of <see cref="Tally"/> in the middle of an upgrade, numbered from 1.</summary>
 internal sealed class TallyCluster : IDisposable

@@ -3,7 +3,7 @@ using Paxi.Protocols;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
-namespace Paxi.TestKit.Tests.OwnMachines;
+namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>A state machine that has reached its bound takes nothing that grows it, and all else.</summary>
 public sealed class BoundTests

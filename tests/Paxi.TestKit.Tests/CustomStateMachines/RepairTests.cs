@@ -4,9 +4,9 @@ using Paxi.Actors.Wire;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;
-using static Paxi.TestKit.Tests.OwnMachines.TallyCluster;
+using static Paxi.TestKit.Tests.CustomStateMachines.TallyCluster;
 
-namespace Paxi.TestKit.Tests.OwnMachines;
+namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>A state machine without versions, of which some replicas refuse a command that others execute.</summary>
 [Trait("Category", "medium")]

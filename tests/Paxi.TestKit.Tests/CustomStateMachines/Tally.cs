@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.TestKit.Tests.OwnMachines;
+namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>
 /// A sum, in a machine without versions: <c>add N</c>, <c>take N</c> if there is so much, <c>sum</c>, and in its later form

@@ -5,7 +5,7 @@ using Akka.Actor;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>Recognizes the callers on the machine of this process.</summary>
-internal static class OwnMachine
+internal static class LocalMachine
 {
     /// <summary>Whether the sender of a message is in this process, or announces a host of this machine.</summary>
     /// <param name="own">The address of the receiving actor system.</param>

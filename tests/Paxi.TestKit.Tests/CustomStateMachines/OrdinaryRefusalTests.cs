@@ -1,9 +1,9 @@
 using Paxi.Actors.Clients;
 using Paxi.TestKit.Simulation;
 using Xunit;
-using static Paxi.TestKit.Tests.OwnMachines.TallyCluster;
+using static Paxi.TestKit.Tests.CustomStateMachines.TallyCluster;
 
-namespace Paxi.TestKit.Tests.OwnMachines;
+namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>The same state machine without versions on all replicas, which refuses bad input often: that must stop nothing.</summary>
 [Trait("Category", "medium")]
