@@ -1,7 +1,7 @@
 namespace Paxi.Actors.Security;
 
 /// <summary>Set operations on permissions.</summary>
-internal static class RightsExtensions
+internal static class PermissionsExtensions
 {
     public static Permissions With(this Permissions permissions, Permissions added) => permissions | added;
 
