@@ -3,8 +3,6 @@ using Microsoft.Extensions.Caching.Distributed;
 
 namespace Paxi.Caching;
 
-// An expiration of more than ten years means never.
-
 /// <summary>The expiration of a cache entry. Times are in UTC ticks.</summary>
 /// <param name="At">When the entry expires, unless it is used before then.</param>
 /// <param name="Limit">The absolute expiration, which no use extends.</param>
@@ -13,7 +11,7 @@ internal readonly record struct Expiry(long At, long Limit, long Sliding)
 {
     public const int Bytes = 3 * sizeof(long);
 
-    /// <summary>A longer time, such as <see cref="TimeSpan.MaxValue"/>, means no expiration.</summary>
+    /// <summary>A time over ten years, such as <see cref="TimeSpan.MaxValue"/>, means no expiration.</summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromDays(3650);
 
     /// <summary>Null for an entry that does not expire.</summary>

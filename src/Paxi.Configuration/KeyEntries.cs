@@ -15,8 +15,8 @@ internal sealed class KeyEntries
     private readonly Queue<(string Key, long Revision)> _deleted = new();
 
     /// <summary>The number of the last scan that has begun, and of the last complete one that was merged.</summary>
-    private long _scans;
-    private long _complete;
+    private long _lastScan;
+    private long _lastCompleteScan;
 
     /// <summary>The last scan that had begun at the start of the current watch.</summary>
     private long _watchedAfter = long.MaxValue;
@@ -24,10 +24,10 @@ internal sealed class KeyEntries
     public IEnumerable<StoreEntry> Present => _rows.Values.Select(static row => row.Entry).OfType<StoreEntry>();
 
     /// <summary>Returns the number of a scan that is about to be sent.</summary>
-    public long BeginScan() => ++_scans;
+    public long BeginScan() => ++_lastScan;
 
     /// <summary>Call this with the first batch of each watch.</summary>
-    public void BeginWatch() => _watchedAfter = _scans;
+    public void BeginWatch() => _watchedAfter = _lastScan;
 
     public void Apply(KeyChange change)
     {
@@ -37,7 +37,7 @@ internal sealed class KeyEntries
         var row = change.Revision > known.Revision || known.Revision <= 1
             ? new Row(change.Entry, change.Revision)
             : known;
-        _rows[change.Key] = row with { ChangedAfter = _scans };
+        _rows[change.Key] = row with { ChangedAfter = _lastScan };
         if (row.Entry is null)
         {
             RememberDelete(change.Key, row.Revision);
@@ -47,12 +47,12 @@ internal sealed class KeyEntries
     /// <summary>A complete scan replaces all keys, except those that the watch has reported since it began.</summary>
     public void MergeComplete(long scan, Dictionary<string, StoreEntry> entries)
     {
-        if (scan < _complete)
+        if (scan < _lastCompleteScan)
         {
             return;
         }
 
-        _complete = scan;
+        _lastCompleteScan = scan;
         foreach (var (key, row) in _rows)
         {
             if (row.ChangedAfter < scan)
@@ -71,15 +71,15 @@ internal sealed class KeyEntries
     /// <returns>The keys that it lacks, and whose revisions can show whether they were deleted.</returns>
     public List<string> MergeLocal(long scan, Dictionary<string, StoreEntry> entries)
     {
-        if (scan < _complete)
+        if (scan < _lastCompleteScan)
         {
             return [];
         }
 
         // After a complete scan during the watch, every new key is reported. An unknown one was deleted before.
-        var addsKeys = _complete <= _watchedAfter;
+        var addsKeys = _lastCompleteScan <= _watchedAfter;
         foreach (var entry in entries.Values.Where(entry =>
-            (entry.ModRevision > 0 || _complete == 0) && (addsKeys || _rows.ContainsKey(entry.Key))))
+            (entry.ModRevision > 0 || _lastCompleteScan == 0) && (addsKeys || _rows.ContainsKey(entry.Key))))
         {
             Add(entry);
         }

@@ -31,10 +31,10 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
     /// </summary>
     public async Task<LeaseRenewal?> TakeAsync(CancellationToken cancellation)
     {
-        for (var reads = _isContended; ; reads = true)
+        for (var readsFirst = _isContended; ; readsFirst = true)
         {
             cancellation.ThrowIfCancellationRequested();
-            var seen = reads ? await ReadAsync(cancellation).ConfigureAwait(false) : null;
+            var seen = readsFirst ? await ReadAsync(cancellation).ConfigureAwait(false) : null;
             _isContended = seen is not null && !IsOwn(seen);
             if (_isContended)
             {
@@ -76,9 +76,9 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
 
     public async Task RemoveLeftoverAsync(CancellationToken cancellation)
     {
-        if (!_hasAskedForKey && await ReadAsync(cancellation).ConfigureAwait(false) is { } left && IsOwn(left))
+        if (!_hasAskedForKey && await ReadAsync(cancellation).ConfigureAwait(false) is { } leftover && IsOwn(leftover))
         {
-            await ReplaceAsync(left, new DeleteRange(KeyRange.Of(key)), cancellation).ConfigureAwait(false);
+            await ReplaceAsync(leftover, new DeleteRange(KeyRange.Of(key)), cancellation).ConfigureAwait(false);
         }
     }
 

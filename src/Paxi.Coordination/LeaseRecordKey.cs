@@ -58,9 +58,9 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
 
         var view = new LockView(_keys, locks.Clock);
         await locks.RunAsync(view.Confirm(), waitsThroughOutages: true, cancellation).ConfigureAwait(false);
-        if (view.Record is { IsHeld: true } left && left.Value.Span.SequenceEqual(_owner))
+        if (view.Record is { IsHeld: true } leftover && leftover.Value.Span.SequenceEqual(_owner))
         {
-            await locks.Store.DoWithRetriesAsync<ConditionalResult>(_keys.Release(left), cancellation)
+            await locks.Store.DoWithRetriesAsync<ConditionalResult>(_keys.Release(leftover), cancellation)
                 .ConfigureAwait(false);
         }
     }

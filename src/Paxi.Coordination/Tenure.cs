@@ -20,16 +20,16 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
     private readonly TimeSpan _validity = settings.TimeoutSettings.HeartbeatTimeout * 0.8;
     private readonly CancellationTokenSource _ended = new();
     private readonly Lock _gate = new();
-    private long _sent = sent;
+    private long _renewedAt = sent;
     private Action<Exception>? _onLost;
 
     /// <summary>Why the last renewal failed; null if it did not.</summary>
-    private volatile Exception? _cause;
+    private volatile Exception? _renewalError;
 
     public bool IsValid => !_ended.IsCancellationRequested && Left > TimeSpan.Zero;
 
     /// <summary>The time until the lease is lost, unless it is renewed.</summary>
-    public TimeSpan Left => _validity - time.GetElapsedTime(Interlocked.Read(ref _sent));
+    public TimeSpan Left => _validity - time.GetElapsedTime(Interlocked.Read(ref _renewedAt));
 
     /// <summary>Replaces the callback for a loss. Returns false if the lease is no longer valid.</summary>
     /// <param name="onLost">Runs on a thread of its own, and must not throw. Null keeps the earlier one.</param>
@@ -71,7 +71,7 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
     }
 
     public LeaseException Overdue() => new LeaseTimeoutException(
-        $"lease {settings.LeaseName} is lost: Paxi has not renewed it for {_validity}", _cause);
+        $"lease {settings.LeaseName} is lost: Paxi has not renewed it for {_validity}", _renewalError);
 
     /// <summary>Renews until the lease is lost or this is disposed of.</summary>
     public async Task KeepAsync()
@@ -83,7 +83,7 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
         {
             try
             {
-                var pause = _cause is null ? interval - (_validity - Left) : retry;
+                var pause = _renewalError is null ? interval - (_validity - Left) : retry;
                 await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, _ended.Token).ConfigureAwait(false);
                 var now = time.GetTimestamp();
                 var timeout = TimeSpan.FromTicks(Math.Max((Left - TimeoutMargin).Ticks, RetryInterval.Ticks));
@@ -96,14 +96,14 @@ internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long se
                 // Once the lease was reported as not held, a late renewal must not make it valid again.
                 if (IsValid)
                 {
-                    Interlocked.Exchange(ref _sent, now);
+                    Interlocked.Exchange(ref _renewedAt, now);
                 }
 
-                _cause = null;
+                _renewalError = null;
             }
             catch (Exception fault)
             {
-                _cause = _ended.IsCancellationRequested ? _cause : fault;
+                _renewalError = _ended.IsCancellationRequested ? _renewalError : fault;
             }
         }
     }

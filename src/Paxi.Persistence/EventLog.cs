@@ -15,9 +15,9 @@ namespace Paxi.Persistence;
 /// id                   the escaped persistence ID, if the keys have only its hash
 /// </code>
 /// An append compares and advances <c>highest</c> in its transaction. That refuses a second writer, and also a delayed
-/// write whose actor has restarted and written since. No record is overwritten, because old versions hold quota.
+/// write whose actor has restarted and written since. No record is overwritten, because old versions use quota.
 /// </remarks>
-/// <param name="marker">The key of the <see cref="RestoreMarker"/>; null to ignore it.</param>
+/// <param name="marker">The key that exists during a restore (<see cref="RestoreMarker"/>); null to ignore it.</param>
 internal sealed class EventLog(IPaxiClient client, string root, string persistenceId, string? marker = null)
 {
     public const string HighestKey = "highest";
@@ -139,12 +139,14 @@ internal sealed class EventLog(IPaxiClient client, string root, string persisten
             new Put(highest, Encoding.UTF8.GetBytes(Sortable(last))),
         ];
 
-        // The transaction, its conditions and its scan count too.
+        // The store limits the parts of a command. The transaction, its conditions and its scan count too.
         var (parts, bytes) = (puts.Count + conditions.Length + 2, 0L);
         if (SafeName.IsHash(_prefix.AsSpan(root.Length)))
         {
             var id = new Put(_prefix + IdKey, Encoding.UTF8.GetBytes(SafeName.Escape(persistenceId)));
             puts.Add(new Conditional([Condition.Absent(id.Key)], [id], []));
+
+            // The nested transaction, its condition and its put are three parts.
             (parts, bytes) = (parts + 3, id.Value.Length);
         }
 

@@ -2,21 +2,25 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Persistence;
 
-/// <summary>Proposes offsets for tagged events that are likely to exceed those of all other processes.</summary>
+/// <summary>
+/// Proposes the offsets by which queries order tagged events. A write succeeds only if its offsets exceed the highest
+/// stored one (<see cref="TagSequencer"/>), so a proposal should exceed those of all other processes.
+/// </summary>
 /// <remarks>
 /// With a plain counter, every write of one process would invalidate the next write of all others, and a process far
 /// from the leader would never succeed. So each process adds the elapsed microseconds, and a write loses only if a
 /// later one overtakes it. All times are monotonic and local. They affect the number of attempts, but not the order.
 /// <para>
 /// The stored offset goes back with a restore, an import or a cold copy, but read models keep theirs. These procedures
-/// move the revision or the stored offset to the <see cref="ClockFloor"/>, and offsets stay above both. Offsets also
-/// follow the wall clock, which makes up for an omitted bump once it has passed the last floor. A writer must not add
-/// the day of the floor to its clock, because that day keeps the floor above the offsets of a fast clock.
+/// raise the revision or the stored offset to the <see cref="ClockFloor"/>, which is the time plus one day, and offsets
+/// stay above both. Offsets also follow the wall clock, which makes up for an omitted <c>paxi bump-revision</c> once it
+/// has passed the last floor. A writer must not add that day to its own clock, because the day keeps the floor above
+/// the offsets of a fast clock.
 /// </para>
 /// </remarks>
 internal sealed class OffsetClock
 {
-    private long _atTimeZero = long.MinValue;
+    private long _offsetAtTimeZero = long.MinValue;
     private long _nextClockStep;
 
     /// <summary>The revision at which the floor next rises, or 0 before the first observation.</summary>
@@ -36,13 +40,13 @@ internal sealed class OffsetClock
         {
             // A new process starts at the exact floor. A running one counts from the start of the floor's current
             // step, as all running ones do, so it does not overtake them and make their transactions fail.
-            var step = StepOf(floor);
+            var step = RoundDownToStep(floor);
             var min = _nextClockStep == 0 ? ClockFloor.ToOffset(floor) : ClockFloor.ToOffset(step) + (floor - step);
-            _atTimeZero = Math.Max(_atTimeZero, min + 1 - Microseconds(now));
+            _offsetAtTimeZero = Math.Max(_offsetAtTimeZero, min + 1 - Microseconds(now));
             _nextClockStep = step + ClockFloor.Step;
         }
 
-        return _atTimeZero + Microseconds(now);
+        return _offsetAtTimeZero + Microseconds(now);
     }
 
     /// <param name="highest">The highest offset in the store at <paramref name="revision"/>.</param>
@@ -53,13 +57,13 @@ internal sealed class OffsetClock
     public void Observe(long highest, long revision, TimeSpan since)
     {
         // The floor rises once in a step, but then to the exact revision, because two bumps may be in the same step.
-        var floor = ClockFloor.ToOffset(revision >= NextStep ? revision : StepOf(revision));
-        NextStep = StepOf(revision) + ClockFloor.Step;
-        _atTimeZero = Math.Max(_atTimeZero, Math.Max(highest, floor) + 1 - Microseconds(since));
+        var floor = ClockFloor.ToOffset(revision >= NextStep ? revision : RoundDownToStep(revision));
+        NextStep = RoundDownToStep(revision) + ClockFloor.Step;
+        _offsetAtTimeZero = Math.Max(_offsetAtTimeZero, Math.Max(highest, floor) + 1 - Microseconds(since));
     }
 
     /// <summary>Rounds down, so that the floor rises seldom. Each rise can cost other processes an attempt.</summary>
-    private static long StepOf(long revision) => revision - (revision % ClockFloor.Step);
+    private static long RoundDownToStep(long revision) => revision - (revision % ClockFloor.Step);
 
     private static long Microseconds(TimeSpan time) => time.Ticks / TimeSpan.TicksPerMicrosecond;
 }

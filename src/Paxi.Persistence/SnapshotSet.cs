@@ -14,7 +14,7 @@ namespace Paxi.Persistence;
 /// chunks/NAME/OFFSET   each further chunk
 /// uploads/NAME         present while the chunks are written
 /// </code>
-/// NAME is SEQUENCE-TICKS-RANDOM, which is new for each save. So no old versions hold quota, and a delayed deletion
+/// NAME is SEQUENCE-TICKS-RANDOM, which is new for each save. So no old versions use quota, and a delayed deletion
 /// cannot remove a later snapshot. Writing a chunk, committing and aborting all require the upload key, and the last
 /// two delete it. Every chunk therefore belongs to a snapshot or an upload, in whatever order commands arrive.
 /// </remarks>

@@ -7,8 +7,6 @@ using static Paxi.Persistence.StoredFormat;
 
 namespace Paxi.Persistence;
 
-// MaxBytes holds about 6,000 different short tags.
-
 /// <summary>
 /// The tags of all events below a prefix, and the index from each tag to its events. A record holds events of one
 /// persistence ID that were written together. LAST is the sequence number of its last event.
@@ -49,7 +47,7 @@ internal sealed class TagIndex(IPaxiClient client, string root, string? marker =
             var pointers = page.Select(static entry => (Offset: OffsetIn(entry.Key), To: Pointer.Decode(entry)));
             for (var unread = new Queue<(long Offset, Pointer To)>(pointers); unread.Count > 0;)
             {
-                foreach (var match in await FollowAsync(unread, cancellation).ConfigureAwait(false))
+                foreach (var match in await FollowPointersAsync(unread, cancellation).ConfigureAwait(false))
                 {
                     yield return match;
                 }
@@ -94,7 +92,8 @@ internal sealed class TagIndex(IPaxiClient client, string root, string? marker =
     }
 
     /// <summary>Takes as many pointers as fit into one result, and reads their records.</summary>
-    private async Task<List<Match>> FollowAsync(Queue<(long Offset, Pointer To)> unread, CancellationToken cancellation)
+    private async Task<List<Match>> FollowPointersAsync(
+        Queue<(long Offset, Pointer To)> unread, CancellationToken cancellation)
     {
         var (taken, reads, bytes) = (new List<(long Offset, string Id)>(), new List<StoreOperation>(), 0L);
         do
@@ -148,7 +147,10 @@ internal sealed class TagIndex(IPaxiClient client, string root, string? marker =
     /// <summary>The keys and values that index one record. Each key still lacks the offset at its end.</summary>
     public sealed class Addition
     {
-        /// <summary>Together with the largest record, this stays below the 2 MiB of a command or result.</summary>
+        /// <summary>
+        /// Together with the largest record, this stays below the 2 MiB of a command or result. It holds about 6,000
+        /// different short tags.
+        /// </summary>
         private const int MaxBytes = 900 << 10;
 
         /// <summary>The offset and the encoding of a put. This also keeps the number of puts below its limit.</summary>

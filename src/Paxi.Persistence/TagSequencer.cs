@@ -15,7 +15,10 @@ namespace Paxi.Persistence;
 /// </remarks>
 internal sealed class TagSequencer(string root, ITimeProvider time)
 {
-    /// <summary>More than 1,024 conditions and operations would raise the feature level, preventing rollback.</summary>
+    /// <summary>
+    /// More than 1,024 conditions and operations would raise the feature level, preventing rollback. This leaves room
+    /// for those that <see cref="AttemptAsync"/> puts around the appends.
+    /// </summary>
     private const int PartsPerGroup = 1016;
 
     private const int BytesPerGroup = 1 << 20;
@@ -85,11 +88,11 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
 
         // The rest of a refused group does not grow, because further large appends could delay it indefinitely.
         var maxBytes = group.Count == 0 ? BytesPerGroup : 0;
-        for (var attempt = 1; Fill(group, maxBytes); attempt++)
+        for (var attempt = 1; FillGroup(group, maxBytes); attempt++)
         {
             // An attempt fails if the known revision was compacted. After a fresh read it is 0, which cannot fail.
-            var known = _revision;
-            if (known == 0)
+            var knownRevision = _revision;
+            if (knownRevision == 0)
             {
                 var (stored, revision) =
                     await client.ReadNumberAsync(_key, marker: null, CancellationToken.None).ConfigureAwait(false);
@@ -101,10 +104,10 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
             long highest;
             try
             {
-                (result, highest) = await AttemptAsync(client, group, known).ConfigureAwait(false);
+                (result, highest) = await AttemptAsync(client, group, knownRevision).ConfigureAwait(false);
             }
             catch (StoreRefusedException refused)
-                when (known != 0 && refused.Fault is StoreFault.Compacted or StoreFault.FutureRevision)
+                when (knownRevision != 0 && refused.Fault is StoreFault.Compacted or StoreFault.FutureRevision)
             {
                 _revision = 0;
                 continue;
@@ -130,9 +133,9 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
         }
     }
 
-    /// <param name="known">A revision that must still be in the history, or 0.</param>
+    /// <param name="knownRevision">A revision that must still be in the history, or 0.</param>
     private async Task<(ConditionalResult Result, long Highest)> AttemptAsync(
-        IPaxiClient client, List<Waiting> group, long known)
+        IPaxiClient client, List<Waiting> group, long knownRevision)
     {
         var first = _clock.Propose(time.HighResMonotonicClock, time.Now);
         var (next, operations) = (first, new List<StoreOperation>(group.Count + 1));
@@ -152,7 +155,7 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
 
         // `paxi bump-revision` raises the floor of offsets without writing a key, but it compacts the history. So
         // this scan of an unused key at the known revision fails after a bump, and the revision is read again.
-        var probe = new Scan(_unusedKey) { Revision = known };
+        var probe = new Scan(_unusedKey) { Revision = knownRevision };
         var outer = await client
             .TransactIfAsync([isOvertaken], [new Scan(key)], [probe, commit], CancellationToken.None)
             .ConfigureAwait(false);
@@ -164,7 +167,7 @@ internal sealed class TagSequencer(string root, ITimeProvider time)
 
     /// <summary>Drops the cancelled appends and adds those that fit. A large append forms a group of its own.</summary>
     /// <returns>Whether the group has any append.</returns>
-    private bool Fill(List<Waiting> group, int maxBytes)
+    private bool FillGroup(List<Waiting> group, int maxBytes)
     {
         group.RemoveAll(static waiting => waiting.EndIfCancelled());
         var (parts, bytes) = (group.Sum(static one => one.Append.Parts), group.Sum(static one => one.Append.Bytes));

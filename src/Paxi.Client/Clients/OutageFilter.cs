@@ -54,12 +54,12 @@ internal sealed partial class OutageFilter(TimeProvider time, TimeSpan? reminder
             return false;
         }
 
-        var isKnownOutage = Record(peer);
-        return cause is null ? isKnownOutage : Record($"{peer} {cause}");
+        var isKnownOutage = RecordWarning(peer);
+        return cause is null ? isKnownOutage : RecordWarning($"{peer} {cause}");
     }
 
     /// <returns>Whether a warning with this key was already reported.</returns>
-    private bool Record(string key)
+    private bool RecordWarning(string key)
     {
         lock (_warnedAt)
         {

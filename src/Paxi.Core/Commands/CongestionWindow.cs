@@ -25,7 +25,7 @@ public sealed class CongestionWindow(TimeSpan timeout)
     /// <summary>An unused limit is forgotten after this many targets, because other senders may have begun.</summary>
     private const int KeptTargets = 12;
 
-    private readonly long _target = Math.Max(800 * TimeSpan.TicksPerMillisecond, timeout.Ticks * 3 / 2);
+    private readonly long _targetLatency = Math.Max(800 * TimeSpan.TicksPerMillisecond, timeout.Ticks * 3 / 2);
     private long _limit;
     private long _keptUntil = long.MinValue;
 
@@ -44,12 +44,12 @@ public sealed class CongestionWindow(TimeSpan timeout)
             return;
         }
 
-        var factor = Math.Min(MaxGrowth, (double)_target / Math.Max(1, latency));
+        var factor = Math.Min(MaxGrowth, (double)_targetLatency / Math.Max(1, latency));
         var change = (long)(bytes * (factor - 1)) + (StepBytes * Math.Min(bytes, limit) / limit);
 
         // The first requests of a burst find no queue, so the limit grows no further than the measured rate allows.
         var proven = Math.Max(limit, (long)(bytesInFlight * factor) + StepBytes);
         _limit = Math.Clamp(Math.Min(limit + change, proven), MinBytes, MaxBytes);
-        _keptUntil = now + (KeptTargets * _target);
+        _keptUntil = now + (KeptTargets * _targetLatency);
     }
 }

@@ -2,7 +2,8 @@ namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// Generates session IDs with the current hour in the high bits and random low bits. Clients that start at the same
-/// time are unlikely to collide, and IDs grow over time, as the floor of <c>SessionTable</c> requires.
+/// time are unlikely to collide, and IDs grow over time. They must grow because a replica never opens an ID at or below
+/// one that it has evicted. The smallest ID that it still opens is the floor of its <c>SessionTable</c>.
 /// </summary>
 internal static class SessionIds
 {

@@ -11,6 +11,7 @@ namespace Paxi.Actors.Epochs;
 /// </summary>
 internal sealed record DeploymentIdentity
 {
+    /// <summary>The encoded size of a replica ID and its journal ID.</summary>
     private const int MinJournalBytes = 12;
 
     /// <param name="id">The cluster ID, chosen at random when the cluster is bootstrapped. Not 0.</param>

@@ -4,8 +4,9 @@ namespace Paxi.Actors.Epochs;
 
 /// <summary>
 /// Counts the epochs that discarded the logs of some keys, by a sweep (the erasure of deleted keys) or a
-/// <see cref="ZoneLoss"/>. It keeps floors, so that the revisions and fencing tokens of those keys are not reused. Only
-/// an epoch with a <see cref="Placement"/> or a level can be past the first generation.
+/// <see cref="ZoneLoss"/>. It keeps lower bounds (floors) for new revisions and fencing tokens, so that those of the
+/// discarded keys are not reused. Only an epoch with a <see cref="Placement"/> or an <see cref="Epoch.Level"/> can be
+/// past the first generation.
 /// </summary>
 internal sealed record KeyGeneration
 {

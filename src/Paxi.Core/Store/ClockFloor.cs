@@ -3,13 +3,15 @@ namespace Paxi.Actors.Store;
 // How revisions, fencing tokens and event offsets keep growing when data goes back in time.
 //
 // A restore, an import, a cold copy and a lost zone all forget which numbers were issued. So none of them counts on
-// from the stored numbers. Each continues at one function of the clock: the time in microseconds, plus one day.
+// from the stored numbers. Each continues above a floor (a lower bound for all new numbers) that is one function of the
+// clock: the time in microseconds, plus one day.
 //
 // Every number that was issued before is below that function:
 //
 //   - Numbers count up by one from an earlier value of it, and more slowly than microseconds pass.
 //   - A lock holder takes its own time as its token. The day allows for a holder whose clock is ahead.
-//   - A sweep makes a token the floor of all locks, but only a token that is not above the function.
+//   - A sweep (the erasure of deleted keys) makes a token the floor of all locks, but only a token that is not above
+//     the function.
 //   - A writer of events also takes its own time, without the day. Offsets are all these numbers times 1,000, because
 //     competing writers skip offsets (OffsetClock.cs).
 //
@@ -36,7 +38,7 @@ internal static class ClockFloor
     /// <summary>Keeps an event offset from overflowing. The time reaches it in the year 2255.</summary>
     private const long MaxOffsetRevision = 9_000_000_000_000_000;
 
-    private const long Lead = TimeSpan.MicrosecondsPerDay;
+    private const long LeadMicroseconds = TimeSpan.MicrosecondsPerDay;
 
     /// <summary>Added to a known number that is ahead of the clock, to skip any numbers issued after it.</summary>
     private const long Margin = 1_000_000_000;
@@ -44,13 +46,15 @@ internal static class ClockFloor
     public static long Microseconds(DateTimeOffset time) =>
         Math.Max(0, (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
 
-    public static long At(DateTimeOffset now) => Microseconds(now) + Lead;
+    /// <summary>The floor at that time: the time in microseconds, plus one day.</summary>
+    public static long At(DateTimeOffset now) => Microseconds(now) + LeadMicroseconds;
 
     /// <summary>Converts a revision, or a time in microseconds, to an event offset.</summary>
     public static long ToOffset(long number) => Math.Min(number, MaxOffsetRevision) * OffsetsPerRevision;
 
     public static bool IsAhead(long known, DateTimeOffset now) => known >= At(now);
 
+    /// <summary>The floor at that time, or a higher one if the known number has already reached it.</summary>
     /// <param name="known">The highest number that is known to have been used.</param>
     public static long Above(long known, DateTimeOffset now) =>
         IsAhead(known, now) ? Math.Min(known, Max - Margin) + Margin : At(now);
@@ -64,7 +68,7 @@ internal static class ClockFloor
     {
         var (known, then) = (Math.Min(saved, Max), Math.Min(savedAt ?? 0, Max));
         return savedAt is null ? known
-            : known < then + Lead ? Math.Max(known, then)
+            : known < then + LeadMicroseconds ? Math.Max(known, then)
             : known + Math.Max(0, Microseconds(now) - then);
     }
 
@@ -72,7 +76,7 @@ internal static class ClockFloor
     /// The part of an epoch's revision floor that also applies to existing keys. Each sweep raises that floor a little,
     /// and a watch reports every skipped revision as a gap, so only whole steps of a floor from the clock count.
     /// </summary>
-    public static long OfExistingKeys(long floor) => floor < Lead ? 0 : Math.Min(floor, Max) / Step * Step;
+    public static long OfExistingKeys(long floor) => floor < LeadMicroseconds ? 0 : Math.Min(floor, Max) / Step * Step;
 
     /// <summary>The next floor that applies in full to existing keys.</summary>
     public static long RoundUp(long floor) => OfExistingKeys(floor + Step - 1);

@@ -118,6 +118,7 @@ internal sealed class EntryLimits
     private static EntryLimits ForEntry(string? key, int valueBytes) =>
         KeyEncoding.IsBinary(key) ? Extended : valueBytes > KeyValueLimits.MaxValueBytes || IsLong(key) ? Large : Base;
 
+    /// <summary>A UTF-16 character takes at most 3 bytes of UTF-8, so a short key needs no count.</summary>
     private static bool IsLong(string? key) =>
         key?.Length > KeyValueLimits.MaxKeyBytes / 3 && Encoding.UTF8.GetByteCount(key) > KeyValueLimits.MaxKeyBytes;
 }

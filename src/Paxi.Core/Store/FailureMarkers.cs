@@ -22,15 +22,18 @@ internal static class FailureMarkers
     /// <summary>Occurs in the refusal of a scan for which the replica has no capacity.</summary>
     public const string Overloaded = "overloaded";
 
-    /// <summary>Occurs in the list of what a protocol without a total order offers. da70e9b6 looks for it.</summary>
+    /// <summary>
+    /// Occurs in the list of what a protocol without a total order offers. The previous release (da70e9b6) looks for
+    /// it.
+    /// </summary>
     public const string ExpiringLocks = "locks that expire";
 
     /// <summary>The kind of an invalid or refused result that is not a <see cref="StoreRefusal"/>.</summary>
     public static FailureKind KindOf(Command? command, CommandStatus status, string reason) => (status, command) switch
     {
-        _ when Starts(reason, MachineFull) => FailureKind.StoreFull,
-        (CommandStatus.Refused, _) when Starts(reason, StoreFull) => FailureKind.StoreFull,
-        (CommandStatus.Refused, ScanKeys) => Starts(reason, ScanWithoutQuorum) ? FailureKind.NoQuorum
+        _ when StartsWith(reason, MachineFull) => FailureKind.StoreFull,
+        (CommandStatus.Refused, _) when StartsWith(reason, StoreFull) => FailureKind.StoreFull,
+        (CommandStatus.Refused, ScanKeys) => StartsWith(reason, ScanWithoutQuorum) ? FailureKind.NoQuorum
             : reason.Contains(Overloaded, StringComparison.Ordinal) ? FailureKind.Overloaded
             : FailureKind.Unavailable,
         (CommandStatus.Refused, _) => FailureKind.FailedPrecondition,
@@ -56,7 +59,7 @@ internal static class FailureMarkers
 
     private static bool Exceeds(Reply reply, string limit) =>
         reply is { Outcome: Outcome.Failed, Store: StoreRefusal { Fault: StoreFault.TooLarge }, Error: { } line }
-        && Starts(line, limit);
+        && StartsWith(line, limit);
 
-    private static bool Starts(string text, string marker) => text.StartsWith(marker, StringComparison.Ordinal);
+    private static bool StartsWith(string text, string marker) => text.StartsWith(marker, StringComparison.Ordinal);
 }

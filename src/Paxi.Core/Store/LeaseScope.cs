@@ -3,9 +3,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Encodes <see cref="StoreCommand.LeaseScope"/>. Only the store knows which keys a lease has when a command is
-/// executed, so the port that knows the caller sends the caller's keys along. They follow the command, which keeps its
-/// code and its wrappers.
+/// Encodes <see cref="StoreCommand.LeaseScope"/>: the key ranges to which the caller of a lease command is limited.
+/// Only the store knows which keys a lease has when a command is executed, so the port that knows the caller sends
+/// these ranges along. They follow the command, which keeps its code and its wrappers.
 /// <code>
 /// scoped := command, count, (start, end){count}, mark{8}
 /// </code>

@@ -7,6 +7,7 @@ namespace Paxi.Actors.Store;
 //
 //   paxi-lock/1 FENCE held|released HOLDER WRITE TTL WRITTEN VERSION VALUE
 //
+// FENCE is the fencing token. FENCE, HOLDER and WRITE have a fixed width, so byte order is numeric order.
 // Clients change it only by conditions on its value, and every write makes the bytes greater. So a write that arrives
 // late or twice changes nothing, and "this holder still holds" is a comparison of the value.
 //
@@ -18,13 +19,14 @@ namespace Paxi.Actors.Store;
 //   expire    A replica that has seen a held record unchanged for its time to live releases exactly that record
 //             (LockExpiry). This is safe for the same reason as a contender's replacement.
 //
-// Wall clocks never decide who holds the lock. WRITTEN only tells a caller that does not want to wait whether a
-// claimant may have died. A fence is at least the wall time, so that it also grows after the key was
-// deleted, or restored from an old backup. If the cluster itself has erased or lost records, the store answers an
-// acquisition whose fence is too low with a released record that has the fence floor (FenceFloor.cs). A record that
-// comes back from a file or a cold copy is rewritten above that floor (ClockFloor.cs).
+// Wall clocks never decide who holds the lock. WRITTEN only tells a caller that does not want to wait whether the
+// waiter that has claimed the next turn may have died. A fence is at least the wall time, so that it also grows after
+// the key was deleted, or restored from an old backup. If the cluster itself has erased or lost records, it keeps an
+// upper bound of their fences, the fence floor. The store answers an acquisition whose fence is too low with a released
+// record that has this floor (FenceFloor.cs). A record that comes back from a file or a cold copy is rewritten above
+// that floor (ClockFloor.cs).
 
-/// <summary>One value of a lock's key.</summary>
+/// <summary>The state of a single-key lock, which is stored as the value of its key.</summary>
 /// <param name="Holder">The random ID of the acquisition.</param>
 /// <param name="Write">Counts the writes of one holder.</param>
 /// <param name="WrittenAt">By the holder's wall clock, in microseconds since 1970.</param>
@@ -38,7 +40,7 @@ internal sealed record LockRecord(
     public const int MaxHeaderBytes = 256;
 
     private const string Format = "paxi-lock/1";
-    private const int Fields = 8;
+    private const int HeaderFields = 8;
 
     /// <summary>The prefix that all records of this holder share until it releases the lock.</summary>
     public string TenurePrefix => FormattableString.Invariant($"{Format} {Fence:D19} held {Holder:x16}");
@@ -63,22 +65,23 @@ internal sealed record LockRecord(
     {
         length = 0;
         var head = Encoding.Latin1.GetString(bytes[..Math.Min(bytes.Length, MaxHeaderBytes)]);
-        if (head.Split(' ', Fields + 1) is not
+        if (head.Split(' ', HeaderFields + 1) is not
             [Format, var fence, var state, var holder, var write, var timeToLive, var written, var version, _])
         {
             return null;
         }
 
-        var milliseconds = Number(timeToLive);
+        var milliseconds = ParseNumber(timeToLive);
         if (milliseconds < 1 || milliseconds > StoreLimits.MaxTimeToLive.TotalMilliseconds
-            || Number(fence) is < 1 or long.MaxValue)
+            || ParseNumber(fence) is < 1 or long.MaxValue)
         {
             return null;
         }
 
         var record = new LockRecord(
-            Number(fence), state == "held", Number(holder, NumberStyles.AllowHexSpecifier), Number(write),
-            TimeSpan.FromMilliseconds(milliseconds), Number(written), Number(version), default);
+            ParseNumber(fence), state == "held", ParseNumber(holder, NumberStyles.AllowHexSpecifier),
+            ParseNumber(write), TimeSpan.FromMilliseconds(milliseconds), ParseNumber(written), ParseNumber(version),
+            default);
         var header = record.Header();
         length = header.Length;
         return head.StartsWith(header, StringComparison.Ordinal) ? record : null;
@@ -114,7 +117,7 @@ internal sealed record LockRecord(
         Math.Abs((double)wallTime - WrittenAt) > age.TotalMicroseconds;
 
     /// <summary>Returns 0 for invalid text. The header then fails to round-trip and is rejected.</summary>
-    private static long Number(string text, NumberStyles style = NumberStyles.None) =>
+    private static long ParseNumber(string text, NumberStyles style = NumberStyles.None) =>
         long.TryParse(text, style, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     private string Header() => FormattableString.Invariant(

@@ -6,8 +6,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Encodes a <see cref="SiblingCommand"/> as a basic command in a wrapper. A protocol with siblings removes the
-/// wrapper. With any other protocol the store rejects it as an unknown command, in the same way in every release.
+/// Encodes a <see cref="SiblingCommand"/> as a basic command in a wrapper. Siblings are concurrently written values of
+/// one key. A protocol that keeps them removes the wrapper. With any other protocol the store rejects it as an unknown
+/// command, in the same way in every release.
 /// <code>
 /// read   := mark 0 command
 /// write  := mark 1 context command

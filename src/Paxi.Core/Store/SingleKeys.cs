@@ -3,7 +3,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>Finds the keys of a command that needs no total order of commands.</summary>
+/// <summary>
+/// Finds the keys that a command reads and writes, for protocols without a total order of commands. These can execute
+/// only commands that name each of their keys.
+/// </summary>
 internal static class SingleKeys
 {
     public const string Rule =

@@ -5,8 +5,14 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Inspects and marks encoded <see cref="StoreCommand"/>s for a gateway. The mark says that every voter supports the
-/// command.
+/// Inspects, marks and wraps encoded <see cref="StoreCommand"/>s (bodies). A body starts with its
+/// <see cref="StoreCode"/>. A gateway marks a command by changing that code, to say that every voter supports it. A
+/// wrapper is a prefix of the body:
+/// <code>
+/// large := (Large | Extended), signature{7}, command                 raises the EntryLimits
+/// keyed := Keyed, signature{7}, [RevisionFloor, floor i64], [CreationFloors], [VersionLimit], command
+/// </code>
+/// A floor is a lower bound for new revisions or fencing tokens, which keeps earlier ones from being reused.
 /// </summary>
 internal static class StoreBodies
 {
@@ -123,14 +129,16 @@ internal static class StoreBodies
     public static byte[] Keyed(
         ReadOnlySpan<byte> body, long floor = 0, CreationFloors creation = default, VersionLimit limit = default)
     {
-        Span<byte> option = stackalloc byte[FloorBytes];
-        option[0] = (byte)StoreCode.RevisionFloor;
-        BinaryPrimitives.WriteInt64LittleEndian(option[1..], floor);
-        Span<byte> stamps = stackalloc byte[creation.Bytes + limit.Bytes];
-        creation.Write(stamps[..creation.Bytes]);
-        limit.Write(stamps[creation.Bytes..]);
+        Span<byte> floorField = stackalloc byte[FloorBytes];
+        floorField[0] = (byte)StoreCode.RevisionFloor;
+        BinaryPrimitives.WriteInt64LittleEndian(floorField[1..], floor);
+        Span<byte> otherFields = stackalloc byte[creation.Bytes + limit.Bytes];
+        creation.Write(otherFields[..creation.Bytes]);
+        limit.Write(otherFields[creation.Bytes..]);
         byte[] wrapped =
-            [(byte)StoreCode.Keyed, .. Signature, .. option[..(floor > 0 ? FloorBytes : 0)], .. stamps, .. body];
+        [
+            (byte)StoreCode.Keyed, .. Signature, .. floorField[..(floor > 0 ? FloorBytes : 0)], .. otherFields, .. body
+        ];
         if (CodeOf(body) == StoreCode.Conditional)
         {
             wrapped[^body.Length] = (byte)StoreCode.MarkedConditional;
@@ -160,6 +168,7 @@ internal static class StoreBodies
             : 0;
 
     /// <summary>Whether the encoded command changes nothing. Never throws.</summary>
+    /// <remarks>The byte after the code of a conditional is 1 if its sender has declared it read-only.</remarks>
     public static bool IsReadOnly(ReadOnlySpan<byte> body) => CodeOf(body) switch
     {
         StoreCode.Conditional or StoreCode.MarkedConditional => body is [_, 1, ..] && TryConditional(body) is not null,

@@ -55,7 +55,7 @@ internal static partial class StoreRefusals
             return new StoreRefusal(StoreFault.NotBegun, 0);
         }
 
-        var match = Figures().Match(reason);
+        var match = FaultSuffix().Match(reason);
         line = match.Success ? reason[..match.Index] : reason;
         var isReset = reason.StartsWith(Reset, StringComparison.Ordinal);
         return match.Success
@@ -73,7 +73,7 @@ internal static partial class StoreRefusals
             CultureInfo.InvariantCulture, $"{line} [fault {(byte)fault}, oldest {oldest}, revision {revision}]");
 
     [GeneratedRegex(@" \[fault ([0-9]{1,2}), oldest ([0-9]{1,18}), revision ([0-9]{1,18})\]$")]
-    private static partial Regex Figures();
+    private static partial Regex FaultSuffix();
 
     [GeneratedRegex("^[0-9]{1,3} " + NotACommand + "$")]
     private static partial Regex UnknownCommand();

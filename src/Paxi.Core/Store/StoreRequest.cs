@@ -14,20 +14,21 @@ namespace Paxi.Actors.Store;
 internal static class StoreRequest
 {
     /// <summary>An unused opcode, and arbitrary bytes that no other command starts with by accident.</summary>
-    public static ReadOnlySpan<byte> Mark => [First, 0x52, 0xB7, 0x0E, 0x84, 0xF1, 0x3D, 0x6A, 0xD0, 0x29, 0x95, 0x4C];
+    public static ReadOnlySpan<byte> Mark =>
+        [UnusedOpcode, 0x52, 0xB7, 0x0E, 0x84, 0xF1, 0x3D, 0x6A, 0xD0, 0x29, 0x95, 0x4C];
 
     /// <summary>The error of a gateway whose replica runs a custom state machine.</summary>
     public static ReadOnlySpan<byte> NoStore =>
         "the replicas run a state machine of their own, and this is a command of the key-value store"u8;
 
-    private const byte First = 201;
+    private const byte UnusedOpcode = 201;
 
     /// <summary>A plain command needs the prefix only if it exceeds <see cref="EntryLimits.Base"/>.</summary>
     public static bool IsNeededBy(Command? command) =>
         command is StoreCommand || EntryLimits.NeededBy(command) != EntryLimits.Base;
 
     public static bool IsOne(ReadOnlySpan<byte> body) =>
-        body is [First, ..] && body.Length > Mark.Length && body.StartsWith(Mark);
+        body is [UnusedOpcode, ..] && body.Length > Mark.Length && body.StartsWith(Mark);
 
     public static ReadOnlyMemory<byte> CommandOf(ReadOnlyMemory<byte> request) => request[Mark.Length..];
 }

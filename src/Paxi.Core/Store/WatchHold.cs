@@ -5,8 +5,9 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Asks a replica to hold a local <see cref="ReadChanges"/> until one of its keys changes. The request is the read's
-/// first range, which ends before it starts and so contains no key. da70e9b6 sends and reads this form:
+/// Turns a local <see cref="ReadChanges"/> into a long poll: the replica holds the read until one of its keys changes.
+/// The request is encoded as the read's first range, which ends before it starts and so contains no key. The previous
+/// release (da70e9b6) sends and reads this form:
 /// <code>
 /// start := 0xFF, "hold", channel u32
 /// end   := 0x01

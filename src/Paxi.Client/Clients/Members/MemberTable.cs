@@ -11,6 +11,10 @@ namespace Paxi.Actors.Clients;
 /// <see cref="ContactChannel"/> that leads to them, or not at all. A client behind a forwarded port therefore ignores
 /// leader hints that it cannot follow, and its contact point forwards the commands.
 /// </summary>
+/// <remarks>
+/// A contact point is a configured address. A name is the address that a replica announces for itself. The two differ
+/// behind a load balancer or a forwarded port.
+/// </remarks>
 /// <param name="configured">The addresses that the client was given, in their order.</param>
 /// <param name="options">The client's zone, and whether it uses other addresses.</param>
 internal sealed class MemberTable(ImmutableArray<Member> configured, MemberOptions options)

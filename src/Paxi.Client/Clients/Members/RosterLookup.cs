@@ -6,8 +6,8 @@ using Paxi.Actors.Remoting;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// Finds the actor that describes a cluster, in a server or in an application. The client and the <c>paxi</c> command
-/// both use it.
+/// Finds the actor that describes a cluster (the roster), in a server or in an application. The client and the
+/// <c>paxi</c> command both use it.
 /// </summary>
 internal static class RosterLookup
 {

@@ -27,8 +27,8 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
     public bool IsEmpty => _commands.Count == 0;
 
     /// <summary>
-    /// Whether an answer to this block shows that a replica is healthy. A stale replica refuses held reads, but answers
-    /// the scans of a watch.
+    /// Whether an answer to this block shows that a replica is healthy. A stale replica refuses the long polls (held
+    /// reads) of a watch, but answers its scans.
     /// </summary>
     public bool CanProbe => _commands[0].Lane != ClientLane.Held || HasHeldRead;
 

@@ -20,8 +20,8 @@ internal enum ClientLane : byte
     Priority,
 
     /// <summary>
-    /// Reads that a replica may hold (<see cref="WatchHold"/>), and those that must go to the same replica. They always
-    /// have their own session.
+    /// The long polls of watches, which a replica may hold until a change (<see cref="WatchHold"/>), and the reads that
+    /// must go to the same replica. They always have their own session.
     /// </summary>
     Held,
 

@@ -8,6 +8,8 @@ namespace Paxi.Actors.Clients;
 /// <remarks>
 /// The target is the replica that gets new commands. While the session uses another zone than it prefers, it sometimes
 /// sends a block to a local replica instead. That block is a probe: if it is served, the session returns to its zone.
+/// A trial is one overdue command that is resent to find out whether the others are lost
+/// (<see cref="OverdueCommands"/>). A held read is the long poll of a watch.
 /// </remarks>
 /// <param name="block">Its block is empty between two calls of this class.</param>
 internal sealed class CommandSender(
@@ -192,7 +194,7 @@ internal sealed class CommandSender(
 
         if (timer.MayRotate(now))
         {
-            Rotate(now);
+            RotateRetryTarget(now);
         }
 
         var trial = overdue.FindTrial(now);
@@ -219,7 +221,7 @@ internal sealed class CommandSender(
     private int NextReplicaOf(PendingCommand command) =>
         ReplicaCount == 2 && command.Target == Replicas.RetryTarget ? Replicas.Target : Replicas.RetryTarget;
 
-    private void Rotate(long now)
+    private void RotateRetryTarget(long now)
     {
         timer.OnRotated(now);
         Replicas.RotateRetries(now);

@@ -25,7 +25,8 @@ internal sealed class CommandWindow(int limit, TimeSpan retryInterval)
     private readonly CongestionWindow _congestion = new(retryInterval);
     private long _bytes;
 
-    // The sizes of the commands that are neither stalled nor held, and of the small ones among them.
+    // The sizes of the commands that are neither stalled (no reply is expected soon) nor held (long polls), and of the
+    // small ones among them.
     private long _activeBytes;
     private long _smallBytes;
     private PendingCommand?[] _slots = new PendingCommand?[Math.Min(64, Capacity(limit))];

@@ -33,8 +33,8 @@ internal sealed class ExpiringWrite
         var operations = (command as Conditional)?.Then;
         for (var index = 0; index < operations?.Count; index++)
         {
-            var own = TimeToLiveOf(operations[index]);
-            if (own is not null && own != (timeToLive ??= own))
+            var operationTtl = TimeToLiveOf(operations[index]);
+            if (operationTtl is not null && operationTtl != (timeToLive ??= operationTtl))
             {
                 return null;
             }

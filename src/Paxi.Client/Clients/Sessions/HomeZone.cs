@@ -3,7 +3,7 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Clients;
 
 // If the protocol has one leader, the client sends its writes to that leader. In other protocols, and for watches and
-// any or quorum reads, it leaves its zone only while no replica there serves it.
+// reads in the modes Any and Quorum, it leaves its zone only while no replica there serves it.
 //
 // With dynamo, a retry at another replica makes the outcome of the unanswered writes unknown, even after an
 // orderly stop.

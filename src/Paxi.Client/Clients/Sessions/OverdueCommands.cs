@@ -1,10 +1,11 @@
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// Finds the losses that nobody reports, such as those at a frozen replica, without adding load to a slow cluster. Of
-/// the overdue commands, a session repeats only one per timeout, as a trial. If that one is answered while the others
-/// still make no progress, they are lost. Each answered copy then releases a few more, so the copies never run ahead
-/// of the cluster. TCP finds a lost tail in a similar way. Times are ticks of the monotonic clock.
+/// Decides which unanswered commands a session resends. It finds the losses that nobody reports, such as those at a
+/// frozen replica, without adding load to a slow cluster. Of the overdue commands, a session resends only one per
+/// timeout, as a trial. If that one is answered while the others still make no progress, they are lost. Each answer to
+/// a resent command (a copy) then releases a few more for resending, so the copies never run ahead of the cluster. TCP
+/// finds a lost tail in a similar way. Times are ticks of the monotonic clock.
 /// </summary>
 internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
 {
@@ -22,7 +23,7 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
     private readonly ReplyProgress _progress = new();
 
     /// <summary>The results of ended commands, by sequence number, because their requests are not known.</summary>
-    private readonly ReplyProgress _surplus = new();
+    private readonly ReplyProgress _surplusProgress = new();
 
     /// <summary>The last answered copy. A second result for it proves that the first attempt was only slow.</summary>
     private (long Sequence, long Waited) _answeredCopy;
@@ -31,7 +32,7 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
     private long _highestCopy;
 
     /// <summary>The request of the previous result, and its time. The results of a block are recorded once.</summary>
-    private (long Request, long At) _recorded;
+    private (long Request, long At) _lastRecorded;
 
     /// <summary>The newest request in which the only attempt of a command was answered.</summary>
     private long _newestServed;
@@ -59,7 +60,7 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
         }
 
         _progress.ForgetBefore(now - timer.Timeout(now));
-        _surplus.ForgetBefore(now - timer.Timeout(now));
+        _surplusProgress.ForgetBefore(now - timer.Timeout(now));
     }
 
     /// <summary>The overdue commands that answered copies have released. What is not used now is not saved.</summary>
@@ -132,12 +133,12 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
                 : Math.Clamp(ReleasedBytes / Math.Max(command.Body.Length, 1), MinReleased, MaxReleased);
             _released.Commands += count;
             _released.Bytes += Math.Max((long)count * command.Body.Length, 4 * LargeBytes);
-            _answeredCopy = (command.Sequence, Waited(command, now));
+            _answeredCopy = (command.Sequence, TimeWithoutProgress(command, now));
             _highestCopy = Math.Max(_highestCopy, command.Sequence);
             NextTrialAt = long.MinValue;
         }
 
-        if (_recorded == (command.Request, now))
+        if (_lastRecorded == (command.Request, now))
         {
             return;
         }
@@ -145,12 +146,12 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
         if (!command.IsHeld)
         {
             timer.Latency = now - command.SentAt;
-            timer.OnAnswered(Waited(command, now), mayIncludeLoss: command.SentAttempts > 1, now);
+            timer.OnAnswered(TimeWithoutProgress(command, now), mayIncludeLoss: command.SentAttempts > 1, now);
         }
 
         _newestServed = Math.Max(_newestServed, command.SentAttempts == 1 ? command.Request : 0);
         _largeTrials = 0;
-        _recorded = (command.Request, now);
+        _lastRecorded = (command.Request, now);
         _progress.OnResult(command.Request, timer.Timeout(now), now);
     }
 
@@ -169,15 +170,16 @@ internal sealed class OverdueCommands(CommandWindow window, ReplyTimer timer)
         }
 
         // A copy may have been sent at any time, so any command may have waited behind its second result.
-        _surplus.OnResult(sequence <= _highestCopy ? 0 : sequence, timer.Timeout(now), now);
+        _surplusProgress.OnResult(sequence <= _highestCopy ? 0 : sequence, timer.Timeout(now), now);
     }
 
-    private long Waited(PendingCommand command, long now) =>
+    private long TimeWithoutProgress(PendingCommand command, long now) =>
         now - Math.Max(command.SentAt, LastResultBefore(command).At);
 
     private (long At, long Timeout) LastResultBefore(PendingCommand command)
     {
-        var (awaited, surplus) = (_progress.LastResultUpTo(command.Request), _surplus.LastResultUpTo(command.Sequence));
+        var (awaited, surplus) =
+            (_progress.LastResultUpTo(command.Request), _surplusProgress.LastResultUpTo(command.Sequence));
         return surplus.At > awaited.At ? surplus : awaited;
     }
 

@@ -132,8 +132,8 @@ internal sealed class PendingCommand
     public bool IsRefusedOrLost => Attempt == AttemptState.RefusedOrLost;
 
     /// <summary>
-    /// Whether only <see cref="OverdueCommands"/> may repeat it. A held read is exempt, because its trial would be held
-    /// too. The hold already limits its copies.
+    /// Whether only <see cref="OverdueCommands"/> may resend it, which first resends one command as a trial. A held
+    /// read is exempt, because its trial would be held too. The hold already limits its copies.
     /// </summary>
     public bool NeedsTrial => IsAwaited && !IsHeld && !IsUrgent;
 
@@ -197,9 +197,9 @@ internal sealed class PendingCommand
     /// <returns>By how many bytes it grew.</returns>
     public int Continue(ReadOnlyMemory<byte> given)
     {
-        var before = Body.Length;
+        var previousLength = Body.Length;
         (Body, IsContinued, SentAttempts) = (Continuation.Join(given.Span, Body.Span), true, 0);
-        return Body.Length - before;
+        return Body.Length - previousLength;
     }
 
     /// <summary>Passes the reply to the caller, unless the command has already ended.</summary>

@@ -41,7 +41,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     private int _answeredBy = None;
 
     /// <summary>The <see cref="HomeZone.Current"/> that this session has seen last.</summary>
-    private int? _joined;
+    private int? _joinedReplica;
 
     /// <summary>The replica that the latest reply has named.</summary>
     private ReplicaId? _hint;
@@ -71,7 +71,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>Whether the session prefers its zone, and uses a replica of another.</summary>
     public bool UsesOtherZone => !IsPreferred(Target);
 
-    private bool StaysHome => settings.Own is not null || HasNoLeader || mode is ReadMode.Any or ReadMode.Quorum;
+    private bool PrefersHomeZone => settings.Own is not null || HasNoLeader || mode is ReadMode.Any or ReadMode.Quorum;
 
     /// <summary>Any replica serves the other modes itself, and a watch loses its position when it moves.</summary>
     private bool NeedsProposer => mode is ReadMode.Log or ReadMode.Leader;
@@ -99,9 +99,9 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
             return;
         }
 
-        var before = Target;
+        var previousTarget = Target;
         Follow(from.Leader, now);
-        if (Target != before)
+        if (Target != previousTarget)
         {
             _settledAt = now + settings.RetryInterval.Ticks;
         }
@@ -113,9 +113,9 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// </summary>
     public void JoinOtherSessions(long now)
     {
-        if (NeedsProposer && home.Current is { } current && current != _joined && !UsesOtherZone)
+        if (NeedsProposer && home.Current is { } current && current != _joinedReplica && !UsesOtherZone)
         {
-            _joined = Target = RetryTarget = _lastLocal = current;
+            _joinedReplica = Target = RetryTarget = _lastLocal = current;
             _settledAt = now + settings.RetryInterval.Ticks;
         }
     }
@@ -135,7 +135,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     public ReplicaSelector For(ClientSettings changed, HomeZone zone, int target) =>
         new(mode, changed, zone, target) { HasNoLeader = HasNoLeader };
 
-    /// <summary>Follows a leader hint. A session that stays home follows hints only within its zone.</summary>
+    /// <summary>Follows a leader hint. A session that prefers its zone follows hints only within it.</summary>
     public void Follow(ReplicaId leader, long now)
     {
         var index = settings.Replicas.IndexOf(leader);
@@ -150,11 +150,11 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     public void OnReplies(bool isIdle)
     {
         _answeredBy = Target;
-        if (StaysHome && !UsesOtherZone && (Target != _lastLocal || isIdle))
+        if (PrefersHomeZone && !UsesOtherZone && (Target != _lastLocal || isIdle))
         {
             if (NeedsProposer && Target != _lastLocal)
             {
-                home.Current = _joined = Target;
+                home.Current = _joinedReplica = Target;
             }
 
             (_lastLocal, RetryTarget) = (Target, Target);
@@ -164,15 +164,15 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>Follows the refusal's hint, or tries the next replica if this one knows no other leader.</summary>
     public void OnRefusal(ClientRefusal refusal, long now)
     {
-        var before = Target;
+        var previousTarget = Target;
         if (refusal.Leader is { } leader)
         {
             Follow(leader, now);
         }
 
-        if (refusal.Reason == RefusalReason.NoLeader && Target == before)
+        if (refusal.Reason == RefusalReason.NoLeader && Target == previousTarget)
         {
-            MoveTo(After(Target, now), now);
+            MoveTo(NextReachable(Target, now), now);
         }
     }
 
@@ -181,7 +181,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         home.Silent.Suspect(replica);
         if (Target == replica)
         {
-            SwitchTo(After(replica, now), now);
+            SwitchTo(NextReachable(replica, now), now);
         }
     }
 
@@ -213,10 +213,10 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     {
         home.Silent.Suspect(Target);
         _servedBy = None;
-        RetryTarget = After(RetryTarget, now);
+        RetryTarget = NextReachable(RetryTarget, now);
         if (RetryTarget == Target)
         {
-            RetryTarget = After(Target, now);
+            RetryTarget = NextReachable(Target, now);
         }
     }
 
@@ -292,13 +292,13 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         }
     }
 
-    private bool IsPreferred(int replica) => !StaysHome || home.Contains(replica);
+    private bool IsPreferred(int replica) => !PrefersHomeZone || home.Contains(replica);
 
     /// <summary>Without a leader, a reply names its sender, which is therefore reachable.</summary>
     private bool MayFollow(int named, long now) => HasNoLeader || !home.Silent.CheckSuspected(named, now);
 
     /// <summary>The next replica that is not known to be unreachable, or else simply the next.</summary>
-    private int After(int replica, long now)
+    private int NextReachable(int replica, long now)
     {
         var next = Successor(replica);
         for (var left = settings.Replicas.Length - 1; left > 0; left--, next = Successor(next))
@@ -313,7 +313,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     }
 
     private int Successor(int replica) =>
-        StaysHome ? home.After(replica, _lastLocal) : (replica + 1) % settings.Replicas.Length;
+        PrefersHomeZone ? home.After(replica, _lastLocal) : (replica + 1) % settings.Replicas.Length;
 
     private void MoveTo(int replica, long now)
     {

@@ -18,7 +18,7 @@ internal sealed class ReplyTimer
     private readonly Random _random;
 
     /// <summary>The timeout that the longest recent wait would have needed, and until when it is kept.</summary>
-    private (long Ticks, long Until) _needed;
+    private (long Ticks, long Until) _neededTimeout;
 
     /// <summary>When any replica last sent this session something.</summary>
     private long _heardAt = long.MinValue;
@@ -29,7 +29,7 @@ internal sealed class ReplyTimer
     public ReplyTimer(TimeSpan retryInterval, Random random)
     {
         (_retryInterval, _random) = (retryInterval.Ticks, random);
-        Interval = Jittered();
+        Interval = JitteredInterval();
     }
 
     /// <summary>The retry interval with jitter.</summary>
@@ -50,13 +50,16 @@ internal sealed class ReplyTimer
     /// <summary>Only recent proof that the cluster is slow raises a timeout above this.</summary>
     private long UsualLimit => 2 * _retryInterval;
 
-    private long SilenceTimeout => Math.Clamp(_needed.Ticks, _retryInterval, UsualLimit);
+    private long SilenceTimeout => Math.Clamp(_neededTimeout.Ticks, _retryInterval, UsualLimit);
 
     /// <summary>After this time without progress, a command is overdue. A prompt result ends a long timeout.</summary>
     public long Timeout(long now) =>
-        Math.Max(ShortTimeout, now < _needed.Until ? Math.Min(_needed.Ticks, 2 * Latency) : 0);
+        Math.Max(ShortTimeout, now < _neededTimeout.Until ? Math.Min(_neededTimeout.Ticks, 2 * Latency) : 0);
 
-    /// <summary>The wait after a number of trials. It doubles only when all replicas have had one.</summary>
+    /// <summary>
+    /// The wait after a number of trials, which are single overdue commands that were resent
+    /// (<see cref="OverdueCommands"/>). It doubles only when all replicas have had one.
+    /// </summary>
     public long WaitAfter(int trials, int replicas, long deadline, long now) =>
         Limit(ShortTimeout << Math.Min(trials / Math.Max(replicas, MinTrialsPerDoubling), MaxDoublings), deadline, now);
 
@@ -69,7 +72,7 @@ internal sealed class ReplyTimer
     /// <summary>Retries move to the next replica at most once per retry interval.</summary>
     public bool MayRotate(long now) => _rotatedAt + _retryInterval <= now;
 
-    public void OnRotated(long now) => (_rotatedAt, Interval) = (now, Jittered());
+    public void OnRotated(long now) => (_rotatedAt, Interval) = (now, JitteredInterval());
 
     public void OnHeard(long now) => _heardAt = now;
 
@@ -78,13 +81,13 @@ internal sealed class ReplyTimer
     public void OnAnswered(long waited, bool mayIncludeLoss, long now)
     {
         var needed = Math.Min(waited + (waited / 2), mayIncludeLoss ? UsualLimit : long.MaxValue);
-        if (needed >= _needed.Ticks || now >= _needed.Until - _needed.Ticks)
+        if (needed >= _neededTimeout.Ticks || now >= _neededTimeout.Until - _neededTimeout.Ticks)
         {
             // The last of the kept timeouts is the time in which the next answer replaces this one without a gap.
-            _needed = (needed, now + (KeptTimeouts * needed));
+            _neededTimeout = (needed, now + (KeptTimeouts * needed));
         }
     }
 
     /// <summary>Adds up to 25 % of jitter, so that clients that were cut off together do not retry together.</summary>
-    private long Jittered() => _retryInterval + _random.NextInt64((_retryInterval / 4) + 1);
+    private long JitteredInterval() => _retryInterval + _random.NextInt64((_retryInterval / 4) + 1);
 }

@@ -4,24 +4,28 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
 
-// Scans without a total order. A vpaxos replica has only its own zone's values, so it reads a local page with other
-// keys as a complete one. A paxos_groups replica that is not in every group does so for every local page.
-//
-// A scan normally moves no key. A key that is being written, or on which a replica lags, is read from its owner. That
-// read counts for the steal policy, and in wankeeper it recalls the key's token.
-//
-// In vpaxos and paxos_groups, a replica that lacks some of the keys does a complete scan instead of a local one.
-//
-// A complete scan of vpaxos, wankeeper or paxos_groups needs a quorum of each group.
-//
-// Without a total order, past revisions, revision filters, any order but ascending keys, and a range Scan in a
-// transaction or in SendAsync fail with NoOrder.
-
-/// <summary>Executes a <see cref="Scan"/>. Without a total order, it uses <see cref="ScanKeys"/>.</summary>
+/// <summary>
+/// Executes a <see cref="Scan"/>. Without a total order, it reads pages with <see cref="ScanKeys"/>. Such a page is
+/// either local (from one replica, and possibly stale) or complete (checked with a quorum).
+/// </summary>
+/// <remarks>
+/// Without a total order, past revisions, revision filters, any order but ascending keys, and a range Scan in a
+/// transaction or in SendAsync fail with NoOrder.
+/// <para>
+/// A scan normally moves no key to another owner. A key that is being written, or on which a replica lags, is read from
+/// its owner. That read counts for the steal policy, and in wankeeper it recalls the key's token.
+/// </para>
+/// <para>
+/// A complete scan of vpaxos, wankeeper or paxos_groups needs a quorum of each group. A replica that lacks some of the
+/// keys does a complete scan instead of a local one. In vpaxos, a replica has only its own zone's values, so this
+/// applies to a page with other keys. In paxos_groups, it applies to every page of a replica that is not in every
+/// group.
+/// </para>
+/// </remarks>
 internal sealed class RangeReader(StoreClientBase store, Func<Command, CancellationToken, Task<Reply>> send)
 {
     /// <summary>Each read may return a value of 1 MiB.</summary>
-    private const int ReadsAtOnce = 64;
+    private const int MaxConcurrentReads = 64;
 
     private volatile bool _hasNoOrder;
 
@@ -48,7 +52,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
             }
         }
 
-        Check(scan);
+        ThrowIfUnsupported(scan);
         return scan.CountOnly
             ? await CountAsync(scan, cancellation).ConfigureAwait(false)
             : await ReadAsync(scan, cancellation).ConfigureAwait(false);
@@ -79,7 +83,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         }
     }
 
-    private static void Check(Scan scan)
+    private static void ThrowIfUnsupported(Scan scan)
     {
         var bounds = scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision | scan.MaxCreateRevision;
         var unsupported = scan switch
@@ -169,7 +173,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         {
             if (listed is null && read.Count == 0)
             {
-                var reads = Enumerable.Range(0, Math.Min(ReadsAtOnce, unread.Count))
+                var reads = Enumerable.Range(0, Math.Min(MaxConcurrentReads, unread.Count))
                     .Select(_ => ReadKeyAsync(scan, unread.Dequeue(), page.HasKeyRevisions, cancellation));
                 read = new Queue<StoreEntry?>(await Task.WhenAll(reads).ConfigureAwait(false));
             }

@@ -5,7 +5,11 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>The locks and elections of one client on a protocol without a total order. Thread-safe.</summary>
+/// <summary>
+/// Runs the locks and elections of one client on a protocol without a total order, where a lock is a
+/// <see cref="LockRecord"/> in a single key. It sends the commands of their <see cref="LockStep"/>s, and caches the
+/// last record that it saw of each lock (a sighting). Thread-safe.
+/// </summary>
 internal sealed class KeyLockClient
 {
     /// <summary>The most locks whose last record is remembered. Forgetting one costs only time.</summary>
@@ -16,13 +20,13 @@ internal sealed class KeyLockClient
     /// </summary>
     private static readonly TimeSpan OutageTimeout = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan OwnRecordInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan OwnRecordPollInterval = TimeSpan.FromSeconds(1);
 
-    private static readonly ConditionalWeakTable<StoreClient, KeyLockClient> OfStores = [];
+    private static readonly ConditionalWeakTable<StoreClient, KeyLockClient> ByStore = [];
 
     private readonly Dictionary<string, LockSighting> _sightings = [];
     private volatile bool _isNeeded;
-    private volatile bool _isKindKnown;
+    private volatile bool _isNeedKnown;
     private volatile bool _hasRevisions;
 
     private KeyLockClient(StoreClient store) =>
@@ -36,11 +40,11 @@ internal sealed class KeyLockClient
     /// <remarks>Null until it is known.</remarks>
     public bool? IsNeeded
     {
-        get => _isKindKnown ? _isNeeded : null;
-        set => (_isNeeded, _isKindKnown) = (value == true, value is not null);
+        get => _isNeedKnown ? _isNeeded : null;
+        set => (_isNeeded, _isNeedKnown) = (value == true, value is not null);
     }
 
-    public static KeyLockClient Of(StoreClient store) => OfStores.GetOrAdd(store, static store => new(store));
+    public static KeyLockClient Of(StoreClient store) => ByStore.GetOrAdd(store, static store => new(store));
 
     /// <summary>Asks the nearest replica, unless <see cref="IsNeeded"/> is known.</summary>
     /// <exception cref="PaxiException">It did not answer.</exception>
@@ -94,7 +98,7 @@ internal sealed class KeyLockClient
         // The earlier waiters of this client may be waiting for another attempt of this acquisition.
         while (!turn.IsCompleted && !await SeemsHeldByAsync(name, id, cancellation).ConfigureAwait(false))
         {
-            await Task.WhenAny(turn, Store.SleepAsync(OwnRecordInterval, cancellation)).ConfigureAwait(false);
+            await Task.WhenAny(turn, Store.SleepAsync(OwnRecordPollInterval, cancellation)).ConfigureAwait(false);
         }
 
         var (view, wait) = (ViewOf(name), waits ? LockWait.UntilAcquired : LockWait.Never);
@@ -109,7 +113,7 @@ internal sealed class KeyLockClient
         }
         finally
         {
-            await EndAsync(view, attempt.Tenure is null ? attempt.Cleanup : []).ConfigureAwait(false);
+            await FinishAttemptAsync(view, attempt.Tenure is null ? attempt.Cleanup : []).ConfigureAwait(false);
         }
     }
 
@@ -124,7 +128,7 @@ internal sealed class KeyLockClient
         }
         finally
         {
-            Remember(name, view.Sighting);
+            CacheSighting(name, view.Sighting);
         }
     }
 
@@ -148,7 +152,7 @@ internal sealed class KeyLockClient
     /// has failed, the next acquisition finds that out.
     /// </summary>
     public void RememberRelease(string name, LockRecord released) =>
-        Remember(name, new LockSighting(released, Store.Now), unlessLater: true);
+        CacheSighting(name, new LockSighting(released, Store.Now), unlessLater: true);
 
     /// <summary>Runs the steps: sends their commands and sleeps for their pauses.</summary>
     /// <exception cref="PaxiException">
@@ -202,6 +206,7 @@ internal sealed class KeyLockClient
         }
     }
 
+    /// <summary>CreateRevision is the fencing token, and Version counts the leader's values.</summary>
     private static StoreEntry? EntryOf(LockView view, LockRecord? leader) => leader is null
         ? null
         : new(view.Keys.State, leader.Value, CreateRevision: leader.Fence, ModRevision: 0, leader.Version, Lease: 0);
@@ -246,13 +251,13 @@ internal sealed class KeyLockClient
         }
         finally
         {
-            await EndAsync(view, held is null ? acquisition.Cleanup : []).ConfigureAwait(false);
+            await FinishAttemptAsync(view, held is null ? acquisition.Cleanup : []).ConfigureAwait(false);
         }
     }
 
-    private Task EndAsync(LockView view, IEnumerable<Conditional> cleanup)
+    private Task FinishAttemptAsync(LockView view, IEnumerable<Conditional> cleanup)
     {
-        Remember(view.Keys.Name, view.Sighting);
+        CacheSighting(view.Keys.Name, view.Sighting);
         return Task.WhenAll(Store.Closed.IsCancellationRequested ? [] : cleanup.Select(Store.CleanUpAsync));
     }
 
@@ -272,7 +277,7 @@ internal sealed class KeyLockClient
         }
     }
 
-    private void Remember(string name, LockSighting? sighting, bool unlessLater = false)
+    private void CacheSighting(string name, LockSighting? sighting, bool unlessLater = false)
     {
         lock (_sightings)
         {

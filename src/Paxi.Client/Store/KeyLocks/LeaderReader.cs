@@ -2,9 +2,7 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
 
-// In a leader's entry, CreateRevision is the fencing token, Version counts its values, and ModRevision and Lease are 0.
-
-/// <summary>Finds out who holds a lock, without writing.</summary>
+/// <summary>Finds out who holds a single-key lock, and so who leads an election, without writing.</summary>
 internal sealed class LeaderReader(LockView view)
 {
     /// <summary>How often an observer checks that its replica is not merely cut off, while nobody leads.</summary>
@@ -17,13 +15,13 @@ internal sealed class LeaderReader(LockView view)
     public IEnumerable<LockStep> Read()
     {
         // The time to live must have passed before the read, not before its answer.
-        var (before, wasFree) = (view.Record, view.IsFree);
+        var (earlierRecord, wasFree) = (view.Record, view.IsFree);
         foreach (var step in view.Confirm())
         {
             yield return step;
         }
 
-        Leader = view.Record is { IsHeld: true } held && !(wasFree && held.IsSameWrite(before)) ? held : null;
+        Leader = view.Record is { IsHeld: true } held && !(wasFree && held.IsSameWrite(earlierRecord)) ? held : null;
     }
 
     /// <summary>Polls, after <see cref="Read"/>, until the leader or its value changes.</summary>

@@ -16,8 +16,9 @@ internal enum LockWait : byte
 }
 
 /// <summary>
-/// One attempt to acquire a lock; <see cref="LockRecord"/> has the protocol. It polls in mode
-/// <see cref="ReadMode.Any"/>, which the nearest replica answers, and writes the lock's key only when that seems free.
+/// One attempt to acquire a single-key lock; <see cref="LockRecord"/> describes the protocol. It polls in mode
+/// <see cref="ReadMode.Any"/>, which the nearest replica answers, and writes the lock's key only when the lock seems
+/// free. For fairness, a waiter claims the next turn in a second key (<see cref="LockTurn"/>).
 /// </summary>
 /// <param name="id">Random, and different for each acquisition.</param>
 internal sealed class LockAcquisition(
@@ -28,7 +29,7 @@ internal sealed class LockAcquisition(
     private readonly LockTurn _turn = new(view, id, waits: wait == LockWait.UntilAcquired);
 
     /// <summary>The compare-and-set that was sent and is not known to have failed.</summary>
-    private (LockRecord? Expected, LockRecord Record)? _sent;
+    private (LockRecord? Expected, LockRecord Record)? _sentReplacement;
 
     /// <summary>
     /// Whether a holder with the same value is replaced at once, because it is an earlier process of the same owner.
@@ -45,14 +46,14 @@ internal sealed class LockAcquisition(
     public LockRecord? OwnRecord =>
         IsRepeatable && view.Record is { IsHeld: true } record && record.Holder == id ? record : null;
 
-    /// <summary>Set when the steps have ended with the lock acquired.</summary>
+    /// <summary>Renews and releases the lock. It is set when the steps have ended with the lock acquired.</summary>
     public LockTenure? Tenure { get; private set; }
 
     /// <summary>The time to live counts from this tick of the monotonic clock. It may have run out already.</summary>
     public long RenewedAt { get; private set; }
 
     /// <summary>The commands to send if the steps were interrupted or the acquired lock is not used.</summary>
-    public IEnumerable<Conditional> Cleanup => !IsRepeatable && _sent is var (expected, record)
+    public IEnumerable<Conditional> Cleanup => !IsRepeatable && _sentReplacement is var (expected, record)
         ? _turn.Cleanup.Prepend(Keys.Abandon(expected, record))
         : _turn.Cleanup;
 
@@ -66,14 +67,14 @@ internal sealed class LockAcquisition(
     /// <summary>Whether only another waiter's claim keeps this contender from the lock.</summary>
     private bool IsClaimed => IsAvailable && _turn.IsAnothers;
 
-    public IEnumerable<LockStep> Steps() => wait == LockWait.UntilAcquired ? Wait() : Try();
+    public IEnumerable<LockStep> Steps() => wait == LockWait.UntilAcquired ? WaitUntilAcquired() : TryWithoutWaiting();
 
-    private IEnumerable<LockStep> Wait()
+    private IEnumerable<LockStep> WaitUntilAcquired()
     {
         var (since, wasNext) = (Now, false);
         while (true)
         {
-            foreach (var step in Look().Concat(AcquireIfAvailable()))
+            foreach (var step in ReadNearest().Concat(AcquireIfAvailable()))
             {
                 yield return step;
             }
@@ -104,9 +105,9 @@ internal sealed class LockAcquisition(
     /// <summary>
     /// It gives up only if linearizable reads show a holder or a claimant, or the record changes after such a read.
     /// </summary>
-    private IEnumerable<LockStep> Try()
+    private IEnumerable<LockStep> TryWithoutWaiting()
     {
-        foreach (var step in Look().Concat(AcquireIfAvailable()))
+        foreach (var step in ReadNearest().Concat(AcquireIfAvailable()))
         {
             yield return step;
         }
@@ -129,7 +130,9 @@ internal sealed class LockAcquisition(
                 yield return step;
             }
 
-            foreach (var step in Tenure is null && IsUnchanged() ? Look().Prepend(LockStep.Poll(Now - since)) : [])
+            foreach (var step in Tenure is null && IsUnchanged()
+                ? ReadNearest().Prepend(LockStep.Poll(Now - since))
+                : [])
             {
                 yield return step;
             }
@@ -138,7 +141,7 @@ internal sealed class LockAcquisition(
         bool IsUnchanged() => confirmed?.IsSameWrite(view.Record) ?? view.Record is null;
     }
 
-    private IEnumerable<LockStep> Look()
+    private IEnumerable<LockStep> ReadNearest()
     {
         Conditional[] claim = wait == LockWait.NeverIgnoringClaims ? [] : [Keys.ReadClaim(ReadMode.Any)];
         var look = LockStep.Send(Keys.ReadState(ReadMode.Any), claim);
@@ -176,7 +179,7 @@ internal sealed class LockAcquisition(
 
         var fence = Math.Max((expected?.Fence ?? view.Clock.FenceFloor) + 1, wallTime);
         var record = new LockRecord(fence, IsHeld: true, id, Write: 1, _timeToLive, wallTime, Version: 1, _value);
-        _sent = (expected, record);
+        _sentReplacement = (expected, record);
 
         // After an unknown outcome, the same command is sent again. It writes, finds its own record, or finds another
         // record. In each case, no delayed copy of it can write afterwards.
@@ -192,7 +195,7 @@ internal sealed class LockAcquisition(
         var tenure = new LockTenure(Keys, view.Clock, record);
         if (!IsWritten(write.Result))
         {
-            _sent = null;
+            _sentReplacement = null;
             view.Take(write.Result);
             yield break;
         }
@@ -203,7 +206,7 @@ internal sealed class LockAcquisition(
             yield return step;
         }
 
-        // If the write took long, the holder would begin with little time left.
+        // After a slow write, the first renewal is already due, and the holder would begin with little time left.
         if (Now - RenewedAt > _timeToLive.Ticks / 3)
         {
             var sentAt = Now;
@@ -212,7 +215,7 @@ internal sealed class LockAcquisition(
             {
                 if (!IsWritten(renewal))
                 {
-                    _sent = null;
+                    _sentReplacement = null;
                     view.Take(renewal);
                     yield break;
                 }

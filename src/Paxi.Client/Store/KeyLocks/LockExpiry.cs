@@ -3,43 +3,54 @@ using System.Text;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// The command with which a replica releases the lock of a dead holder. It is an ordinary <see cref="Conditional"/>,
-/// so it needs no feature level.
+/// Builds and recognizes the command with which a replica releases a single-key lock that its holder has not renewed in
+/// time. The command is an ordinary <see cref="Conditional"/>, so it needs no feature level. It replaces the
+/// <see cref="LockRecord"/> in the key <c>NAME/.lock/state</c>:
+/// <code>
+/// if the value is   paxi-lock/1 FENCE held     HOLDER WRITE TTL WRITTEN VERSION VALUE
+/// then put          paxi-lock/1 FENCE released HOLDER 0     TTL WRITTEN VERSION expired
+/// </code>
+/// The word <c>expired</c> distinguishes the result from a release by the holder.
 /// </summary>
 internal static class LockExpiry
 {
     /// <summary>
-    /// A replica lists this feature when it refuses a command that needs a total order. Clients of da70e9b6 look for
-    /// these words, so they must not change.
+    /// The words for this feature in the list that a replica sends when it refuses a command that needs a total order.
+    /// Clients of the previous release (da70e9b6) look for them, so they must not change.
     /// </summary>
     public const string Offer = FailureMarkers.ExpiringLocks;
 
-    /// <summary>The mark of an encoded expiry lies within this many bytes of the command's end.</summary>
+    /// <summary>An encoded expiry has <see cref="ExpiredValue"/> within this many bytes of its end.</summary>
     private const int TailBytes = 16;
 
     /// <summary>The value of the released record.</summary>
-    private static readonly byte[] Mark = "expired"u8.ToArray();
+    private static readonly byte[] ExpiredValue = "expired"u8.ToArray();
 
     /// <summary>Releases exactly that record, so it has no effect after a renewal or a release.</summary>
     public static Conditional Of(ReadOnlySpan<byte> stateKey, LockRecord held)
     {
         var keys = new KeyLock(Encoding.UTF8.GetString(stateKey[..^LockWrites.StateSuffix.Length]));
-        var release = keys.Replace(held, held.Released() with { Value = Mark });
+        var release = keys.Replace(held, held.Released() with { Value = ExpiredValue });
         return release with { Else = [] };
     }
 
+    /// <summary>
+    /// Whether the command has the form that <see cref="Of"/> builds. Its two conditions are the lower and the upper
+    /// bound of the expected record.
+    /// </summary>
     public static bool IsOne(StoreCommand command) =>
         command is Conditional { When: [_, _], Then: [Put put], Else: [] }
         && put.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal)
         && LockRecord.Parse(put.Value) is { } record && HasWritten(record);
 
-    public static bool HasWritten(LockRecord record) => !record.IsHeld && record.Value.Span.SequenceEqual(Mark);
+    /// <summary>Whether an expiry has written the record.</summary>
+    public static bool HasWritten(LockRecord record) => !record.IsHeld && record.Value.Span.SequenceEqual(ExpiredValue);
 
-    /// <summary>Whether a valid encoded command is an expiry. It is decoded only if it has the mark.</summary>
+    /// <summary>Whether a valid encoded command is an expiry. A check of its end avoids decoding others.</summary>
     public static bool IsOne(ReadOnlySpan<byte> body) =>
-        HasMark(body) && StoreBodies.IsOnSingleKeys(body) && IsOne(StoreCommandReader.Read(body.ToArray()));
+        MayBeExpiry(body) && StoreBodies.IsOnSingleKeys(body) && IsOne(StoreCommandReader.Read(body.ToArray()));
 
-    private static bool HasMark(ReadOnlySpan<byte> body) =>
+    private static bool MayBeExpiry(ReadOnlySpan<byte> body) =>
         StoreBodies.CodeOf(body) == StoreCode.MarkedConditional
-        && body.Length > TailBytes && body[^TailBytes..].IndexOf(Mark) >= 0;
+        && body.Length > TailBytes && body[^TailBytes..].IndexOf(ExpiredValue) >= 0;
 }

@@ -3,8 +3,9 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Waits for the pauses of one lock operation. While they await a lock, a watch ends them when it is released. The
-/// waiter reads the lock after every pause, so a watch that is refused, late or wrong costs only time.
+/// Sleeps between the polls of one operation on a single-key lock. If a step awaits a release, a watch of the lock's
+/// key ends the pause early. The waiter reads the lock after every pause, so a watch that is refused, late or wrong
+/// costs only time.
 /// </summary>
 internal sealed class LockPauses(StoreClient store) : IDisposable
 {

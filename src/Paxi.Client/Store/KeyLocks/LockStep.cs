@@ -39,11 +39,12 @@ internal sealed class LockStep
     public ConditionalResult? Result => ResultOf(0);
 
     public static LockStep Send(Conditional required, params Conditional[] optional) =>
-        new([required, .. optional.Select(Brief)], default) { IsRequired = true };
+        new([required, .. optional.Select(WithShortTimeout)], default) { IsRequired = true };
 
-    public static LockStep TrySend(Conditional optional) => new([Brief(optional)], default);
+    public static LockStep TrySend(Conditional optional) => new([WithShortTimeout(optional)], default);
 
-    public static LockStep Post(Conditional optional, Action done) => new([Brief(optional)], default) { Posted = done };
+    public static LockStep Post(Conditional optional, Action done) =>
+        new([WithShortTimeout(optional)], default) { Posted = done };
 
     /// <summary>The pause before the next poll, which grows with the time that has been waited, in ticks.</summary>
     public static LockStep Poll(long waited, KeyLock? awaited = null) =>
@@ -56,5 +57,6 @@ internal sealed class LockStep
         Replies[index] is { Outcome: Outcome.Done, Store: ConditionalResult result } ? result : null;
 
     /// <summary>Sets a short timeout, because the claim's key may be down while the lock's is up.</summary>
-    private static Conditional Brief(Conditional command) => command with { Timeout = TimeSpan.FromSeconds(1) };
+    private static Conditional WithShortTimeout(Conditional command) =>
+        command with { Timeout = TimeSpan.FromSeconds(1) };
 }

@@ -2,7 +2,7 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>The commands of one holder, from its acquisition to its release. Thread-safe.</summary>
+/// <summary>The commands of one holder of a single-key lock, from acquisition to release. Thread-safe.</summary>
 internal sealed class LockTenure(KeyLock keyLock, LockClock clock, LockRecord first) : IKeyLease
 {
     private readonly Lock _gate = new();

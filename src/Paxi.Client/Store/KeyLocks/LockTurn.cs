@@ -3,12 +3,12 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
 
-// A dead waiter can keep others from the free lock for up to 2 s.
-
 /// <summary>
-/// Keeps a contender near the key's owner from starving a distant one. A waiter writes a claim to a second key, so the
-/// lock's own key gets no request from it. The claim begins with the fence that the waiter first saw, and the smallest
-/// claim wins. The others leave a free lock to that waiter. Later waiters see greater fences, so each gets its turn.
+/// Makes a single-key lock fair, so that a contender near the key's owner cannot starve a distant one. A waiter claims
+/// the next turn in a second key, so the lock's own key gets no request from it. A claim is the text <c>FENCE ID</c>:
+/// the fencing token that the waiter first saw, and the ID of its acquisition. The smallest claim wins, and the others
+/// leave a free lock to that waiter, for up to 2 s in case it has died. Later waiters see greater fencing tokens, so
+/// each gets its turn.
 /// <para> A claim is void once its waiter has held the lock, or another holder has skipped it. The lock's record shows
 /// both, so a claim that cannot be removed, because its key's zone is down, delays only one acquisition. </para>
 /// </summary>
@@ -29,10 +29,10 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
     /// <summary>A waiter does not look at the lock while its claim is unanswered, so it rarely repeats one.</summary>
     private static readonly TimeSpan FailedClaimInterval = TimeSpan.FromSeconds(5);
 
-    private long _claimAt = view.Clock.Now + FirstClaimDelay.Ticks;
-    private string? _own;
+    private long _nextClaimAt = view.Clock.Now + FirstClaimDelay.Ticks;
+    private string? _ownClaim;
     private bool _hasClaimedSinceRead;
-    private ReadOnlyMemory<byte>? _claim;
+    private ReadOnlyMemory<byte>? _storedClaim;
     private (LockRecord? Record, long Since)? _deferring;
 
     /// <summary>Whether a free lock must be left to another waiter.</summary>
@@ -40,7 +40,7 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
     {
         get
         {
-            var hasRivalClaim = _claim is { } claim && !IsOwn && !IsVoid(claim.Span);
+            var hasRivalClaim = _storedClaim is { } claim && !HasOwnClaim && !IsVoid(claim.Span);
             if (!hasRivalClaim)
             {
                 return false;
@@ -58,7 +58,7 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
     }
 
     /// <summary>Whether this waiter has the next turn, according to its last read or write of the claim.</summary>
-    public bool IsNext => IsOwn || _hasClaimedSinceRead;
+    public bool IsNext => HasOwnClaim || _hasClaimedSinceRead;
 
     /// <summary>
     /// The commands that a contender sends when it gives up. They also remove an expired claim that it was waiting for,
@@ -67,12 +67,14 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
     public IEnumerable<Conditional> Cleanup => new[]
     {
         Withdrawal,
-        IsAnothers && DeferringSince is not null && SeemsLapsed ? view.Keys.RemoveClaim(_claim!.Value) : null,
+        IsAnothers && DeferringSince is not null && SeemsLapsed ? view.Keys.RemoveClaim(_storedClaim!.Value) : null,
     }.OfType<Conditional>();
 
-    private bool IsOwn => _claim is { } claim && _own is not null && Ascii.Equals(claim.Span, _own);
+    private bool HasOwnClaim =>
+        _storedClaim is { } claim && _ownClaim is not null && Ascii.Equals(claim.Span, _ownClaim);
 
-    private Conditional? Withdrawal => _own is null ? null : view.Keys.RemoveClaim(Encoding.ASCII.GetBytes(_own));
+    private Conditional? Withdrawal =>
+        _ownClaim is null ? null : view.Keys.RemoveClaim(Encoding.ASCII.GetBytes(_ownClaim));
 
     /// <summary>
     /// Whether the wall clocks suggest that the claimant has had its time since the release. An expired record has the
@@ -84,19 +86,20 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
     private long? DeferringSince =>
         _deferring is var (record, since) && (record?.IsSameWrite(view.Record) ?? view.Record is null) ? since : null;
 
+    /// <summary>Records the claim that a read has found.</summary>
     /// <param name="read">The result of reading the claim's key; null if the read failed.</param>
     public void Take(ConditionalResult? read)
     {
         _hasClaimedSinceRead = false;
         var claim = read is null ? null : KeyLock.Found(read);
-        if (claim is not { } now || _claim is not { } before || !now.Span.SequenceEqual(before.Span))
+        if (claim is not { } current || _storedClaim is not { } previous || !current.Span.SequenceEqual(previous.Span))
         {
             _deferring = null;
         }
 
         // A repeated acquisition continues the claim of its earlier attempt.
-        _claim = claim;
-        _own ??= claim is { Length: <= MaxClaimBytes } found && IsOf(id, found.Span)
+        _storedClaim = claim;
+        _ownClaim ??= claim is { Length: <= MaxClaimBytes } found && IsClaimOf(id, found.Span)
             ? Encoding.ASCII.GetString(found.Span)
             : null;
     }
@@ -123,18 +126,18 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
     /// <summary>Claims the next turn at a limited rate, unless this or an earlier waiter has it.</summary>
     public IEnumerable<LockStep> Claim()
     {
-        if (view.Clock.Now < _claimAt)
+        if (view.Clock.Now < _nextClaimAt)
         {
             yield break;
         }
 
-        _own ??= FormattableString.Invariant($"{view.Record?.Fence ?? 0:D19} {id:x16}");
-        if (_claim is not { } claim || claim.Span.SequenceCompareTo(Encoding.ASCII.GetBytes(_own)) > 0)
+        _ownClaim ??= FormattableString.Invariant($"{view.Record?.Fence ?? 0:D19} {id:x16}");
+        if (_storedClaim is not { } claim || claim.Span.SequenceCompareTo(Encoding.ASCII.GetBytes(_ownClaim)) > 0)
         {
-            var write = LockStep.TrySend(view.Keys.Claim(_own));
+            var write = LockStep.TrySend(view.Keys.Claim(_ownClaim));
             yield return write;
             _hasClaimedSinceRead = write.Result is { Results: [PutResult] };
-            _claimAt = view.Clock.Now + (write.Result is null ? FailedClaimInterval : ClaimInterval).Ticks;
+            _nextClaimAt = view.Clock.Now + (write.Result is null ? FailedClaimInterval : ClaimInterval).Ticks;
         }
     }
 
@@ -146,7 +149,7 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
             yield return LockStep.Post(withdrawal, static () => { });
         }
 
-        if (_claim is { } claim && !IsOwn)
+        if (_storedClaim is { } claim && !HasOwnClaim)
         {
             // After the removal, the same claim can only be the new one of a living waiter.
             tenure.SkippedClaim = claim.Length <= MaxClaimBytes ? claim.ToArray() : null;
@@ -154,9 +157,9 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
         }
     }
 
-    private static bool IsOf(long holder, ReadOnlySpan<byte> claim) =>
+    private static bool IsClaimOf(long holder, ReadOnlySpan<byte> claim) =>
         claim.EndsWith(Encoding.ASCII.GetBytes(FormattableString.Invariant($" {holder:x16}")));
 
     private bool IsVoid(ReadOnlySpan<byte> claim) => view.Record is { } record
-        && (IsOf(record.Holder, claim) || (!record.IsHeld && claim.SequenceEqual(record.Value.Span)));
+        && (IsClaimOf(record.Holder, claim) || (!record.IsHeld && claim.SequenceEqual(record.Value.Span)));
 }

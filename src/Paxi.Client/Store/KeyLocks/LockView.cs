@@ -11,7 +11,7 @@ internal sealed record LockClock(Func<long> Ticks, Func<DateTimeOffset> Wall)
 
     public long Now => Ticks();
 
-    /// <summary>The last known floor that a new lock's fence must exceed. Caching it saves a write.</summary>
+    /// <summary>The last known bound that a new lock's fencing token must exceed. Caching it saves a write.</summary>
     public long FenceFloor
     {
         get => Volatile.Read(ref _fenceFloor);

@@ -19,7 +19,7 @@ internal sealed class LeaseRenewer(StoreClientBase store)
 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<long, HashSet<LeaseState>> _due = [];
-    private readonly ManualResetEventSlim _sooner = new(false, spinCount: 0);
+    private readonly ManualResetEventSlim _wakeUp = new(false, spinCount: 0);
     private long _wakesAt;
     private bool _isRunning;
 
@@ -28,7 +28,7 @@ internal sealed class LeaseRenewer(StoreClientBase store)
     {
         lock (_gate)
         {
-            Confirm(lease, sentAt);
+            OnRenewed(lease, sentAt);
         }
 
         if (store.Closed.IsCancellationRequested)
@@ -50,7 +50,7 @@ internal sealed class LeaseRenewer(StoreClientBase store)
             End(lease);
         }
 
-        Signal([lease]);
+        SignalLoss([lease]);
     }
 
     /// <summary>Stops renewing a lease that its holder gives up.</summary>
@@ -72,11 +72,11 @@ internal sealed class LeaseRenewer(StoreClientBase store)
             all.ForEach(End);
         }
 
-        Signal(all);
+        SignalLoss(all);
     }
 
     /// <summary>Called outside the lock, because callbacks may dispose of leases.</summary>
-    private static void Signal(List<LeaseState> lost) =>
+    private static void SignalLoss(List<LeaseState> lost) =>
         LossSignals.Cancel(lost.SelectMany(static lease => new[] { lease.Lost, lease.LostUnreleased }));
 
     private void End(LeaseState lease)
@@ -85,11 +85,12 @@ internal sealed class LeaseRenewer(StoreClientBase store)
         Unschedule(lease);
         if (_due.Count == 0)
         {
-            _sooner.Set();
+            _wakeUp.Set();
         }
     }
 
-    private void Confirm(LeaseState lease, long sentAt)
+    /// <summary>Schedules the next renewal after a third of the time to live, which leaves time for retries.</summary>
+    private void OnRenewed(LeaseState lease, long sentAt)
     {
         lease.Confirm(sentAt);
         Schedule(lease, lease.Rounded(sentAt + (lease.TimeToLive.Ticks / 3)));
@@ -112,7 +113,7 @@ internal sealed class LeaseRenewer(StoreClientBase store)
         }
         else if (time < _wakesAt)
         {
-            _sooner.Set();
+            _wakeUp.Set();
         }
     }
 
@@ -129,18 +130,18 @@ internal sealed class LeaseRenewer(StoreClientBase store)
         var (renew, lost) = (new List<LeaseState>(), new List<LeaseState>());
         while (true)
         {
-            var next = TakeDue(renew, lost);
-            Signal(lost);
+            var next = CollectDue(renew, lost);
+            SignalLoss(lost);
             lost.Clear();
             if (next is not { } wakesAt)
             {
                 return;
             }
 
-            foreach (var some in renew.Where(static lease => lease.Key is null).Chunk(RenewLeases.MaxIds)
+            foreach (var batch in renew.Where(static lease => lease.Key is null).Chunk(RenewLeases.MaxIds)
                 .Concat(renew.Where(static lease => lease.Key is not null).Chunk(1)))
             {
-                _ = RenewAsync(some);
+                _ = RenewAsync(batch);
             }
 
             renew.Clear();
@@ -149,17 +150,17 @@ internal sealed class LeaseRenewer(StoreClientBase store)
             // The timer follows the client's clock, which may run faster than that of the wait, but it needs the thread
             // pool.
             using var timer = store.Time.CreateTimer(
-                static sooner => ((ManualResetEventSlim)sooner!).Set(), _sooner, wait, Timeout.InfiniteTimeSpan);
-            _sooner.Wait(wait);
+                static wakeUp => ((ManualResetEventSlim)wakeUp!).Set(), _wakeUp, wait, Timeout.InfiniteTimeSpan);
+            _wakeUp.Wait(wait);
         }
     }
 
     /// <returns>When the next lease is due; null if none is left.</returns>
-    private long? TakeDue(List<LeaseState> renew, List<LeaseState> lost)
+    private long? CollectDue(List<LeaseState> renew, List<LeaseState> lost)
     {
         lock (_gate)
         {
-            _sooner.Reset();
+            _wakeUp.Reset();
             var now = store.Now;
             while (_due.Count > 0 && _due.First() is var (time, leases) && time <= now)
             {
@@ -205,7 +206,7 @@ internal sealed class LeaseRenewer(StoreClientBase store)
             // A custom IPaxiClient threw, which counts as a failed renewal.
         }
 
-        Settle(leases, sentAt, (reply is { Outcome: Outcome.Done } ? reply.Store : null) switch
+        ApplyRenewalResults(leases, sentAt, (reply is { Outcome: Outcome.Done } ? reply.Store : null) switch
         {
             RenewResult result => result.TimesToLive,
             ConditionalResult result => [key!.IsRenewed(result) ? leases[0].TimeToLive : TimeSpan.Zero],
@@ -213,7 +214,7 @@ internal sealed class LeaseRenewer(StoreClientBase store)
         });
     }
 
-    private void Settle(LeaseState[] leases, long sentAt, IReadOnlyList<TimeSpan>? timesToLive)
+    private void ApplyRenewalResults(LeaseState[] leases, long sentAt, IReadOnlyList<TimeSpan>? timesToLive)
     {
         var lost = new List<LeaseState>();
         lock (_gate)
@@ -238,11 +239,11 @@ internal sealed class LeaseRenewer(StoreClientBase store)
                 }
                 else
                 {
-                    Confirm(lease, sentAt);
+                    OnRenewed(lease, sentAt);
                 }
             }
         }
 
-        Signal(lost);
+        SignalLoss(lost);
     }
 }

@@ -12,7 +12,7 @@ internal sealed class SingleKeyLeases(
     StoreClientBase store, LeaseManager leases, Func<Command, CancellationToken, Task<Reply>> send)
 {
     private readonly ConcurrentDictionary<long, Binding> _held = [];
-    private volatile bool _isUsed;
+    private volatile bool _hasKeyLogs;
 
     /// <summary>
     /// Grants a lease of the store if there is a total order, and otherwise a lease for a single key.
@@ -22,7 +22,7 @@ internal sealed class SingleKeyLeases(
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         try
         {
-            if (!_isUsed)
+            if (!_hasKeyLogs)
             {
                 var grant = new GrantLease(timeToLive) { Id = LeaseManager.NewId() };
                 return await leases.GrantAsync(grant, cancellation).ConfigureAwait(false);
@@ -35,7 +35,7 @@ internal sealed class SingleKeyLeases(
                 throw;
             }
 
-            _isUsed = true;
+            _hasKeyLogs = true;
         }
 
         store.ThrowIfEnded(cancellation);
@@ -54,7 +54,7 @@ internal sealed class SingleKeyLeases(
 
     /// <summary>Sends a command. A put with a lease of this client starts that lease on its key.</summary>
     public Task<Reply> SendAsync(StoreCommand command, CancellationToken cancellation) =>
-        !_held.IsEmpty && command is StoreOperation operation && PutsOf(operation).Any(IsOwn)
+        !_held.IsEmpty && command is StoreOperation operation && PutsOf(operation).Any(HasHeldLease)
             ? SendStartingAsync(operation, cancellation)
             : send(command, cancellation);
 
@@ -94,7 +94,7 @@ internal sealed class SingleKeyLeases(
 
         var sending = bound.TrueForAll(static binding => binding.IsWritten)
             ? send(operation, cancellation)
-            : new LeaseStart(store, operation).SendAsync(Starting, send, cancellation);
+            : new LeaseStart(store, operation).SendAsync(MarkStartingPuts, send, cancellation);
         var reply = await sending.ConfigureAwait(false);
         if (reply.Outcome == Outcome.Unknown)
         {
@@ -119,29 +119,29 @@ internal sealed class SingleKeyLeases(
     }
 
     /// <summary>Reading <see cref="ILease.Lost"/> checks the clock, so an expired lease is never started.</summary>
-    private bool IsOwn(Put put) =>
+    private bool HasHeldLease(Put put) =>
         _held.TryGetValue(put.Lease, out var binding) && binding.Lease is { Lost.IsCancellationRequested: false };
 
     /// <summary>Marks the puts that start a lease. Later puts get no mark, so the store checks them.</summary>
-    private StoreOperation Starting(StoreOperation operation) => operation switch
+    private StoreOperation MarkStartingPuts(StoreOperation operation) => operation switch
     {
-        Put put when IsOwn(put) && _held.GetValueOrDefault(put.Lease) is { IsWritten: false } =>
+        Put put when HasHeldLease(put) && _held.GetValueOrDefault(put.Lease) is { IsWritten: false } =>
             KeyLeases.Starting(put, put.Lease),
         Conditional conditional => conditional with
         {
-            Then = [.. conditional.Then.Select(Starting)],
-            Else = [.. conditional.Else.Select(Starting)],
+            Then = [.. conditional.Then.Select(MarkStartingPuts)],
+            Else = [.. conditional.Else.Select(MarkStartingPuts)],
         },
         _ => operation,
     };
 
     /// <summary>
-    /// Ties a lease to its key. A renewal before the key is written finds nothing and still counts, because the time to
+    /// The key of one lease. A renewal before the key is written finds nothing and still counts, because the time to
     /// live starts only when the write is executed.
     /// </summary>
     private sealed class Binding(long id) : IKeyLease
     {
-        private static readonly Conditional Nothing =
+        private static readonly Conditional NoOp =
             new([], [ClientProbes.Revisions], []) { Mode = ReadMode.Any };
 
         private readonly Lock _gate = new();
@@ -193,7 +193,7 @@ internal sealed class SingleKeyLeases(
         public Conditional Renewal()
         {
             _expectsKey = IsWritten;
-            return Volatile.Read(ref _key) is { } key ? KeyLeases.Renewal(key, id) : Nothing;
+            return Volatile.Read(ref _key) is { } key ? KeyLeases.Renewal(key, id) : NoOp;
         }
 
         public bool IsRenewed(ConditionalResult result)
@@ -207,6 +207,6 @@ internal sealed class SingleKeyLeases(
             return result.Succeeded || !_expectsKey;
         }
 
-        public Conditional Release() => Volatile.Read(ref _key) is { } key ? KeyLeases.Revocation(key, id) : Nothing;
+        public Conditional Release() => Volatile.Read(ref _key) is { } key ? KeyLeases.Revocation(key, id) : NoOp;
     }
 }

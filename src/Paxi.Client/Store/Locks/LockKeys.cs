@@ -36,8 +36,8 @@ internal sealed class LockKeys(StoreClient store, string name)
         var key = KeyOf(keyId ?? lease);
         var (put, own) = (new Put(key, value) { Lease = lease }, new Scan(KeyRange.Of(key)));
         var count = new Scan(_range) { CountOnly = true };
-        StoreOperation[] again = isShared ? [put with { KeepsValue = value.IsEmpty }, own, count] : [own, count];
-        return new Conditional([Condition.Absent(key)], [put, own, count], again)
+        StoreOperation[] ifPresent = isShared ? [put with { KeepsValue = value.IsEmpty }, own, count] : [own, count];
+        return new Conditional([Condition.Absent(key)], [put, own, count], ifPresent)
         {
             HasPriority = true,
             LeaseScope = LeaseScope,
@@ -66,12 +66,12 @@ internal sealed class LockKeys(StoreClient store, string name)
             List<Condition> when = [Condition.ModifiedAt(own.Key, own.ModRevision)];
             if (!isNew)
             {
-                if ((await LookAsync(own, cancellation).ConfigureAwait(false)).Before is not { } before)
+                if ((await LookAsync(own, cancellation).ConfigureAwait(false)).Before is not { } predecessor)
                 {
                     return false;
                 }
 
-                when.Add(Condition.CreatedAt(before.Key, before.CreateRevision));
+                when.Add(Condition.CreatedAt(predecessor.Key, predecessor.CreateRevision));
             }
 
             var leave = new Conditional(when, [new DeleteRange(key)], [new Scan(key) { KeysOnly = true }]);
@@ -101,10 +101,11 @@ internal sealed class LockKeys(StoreClient store, string name)
         await waiter.WaitUntilEarliestAsync(cancellation).ConfigureAwait(false);
         while (!position.IsFirst)
         {
-            (position, var before) = await LookAsync(position.Own, cancellation).ConfigureAwait(false);
-            if (before is not null)
+            (position, var predecessor) = await LookAsync(position.Own, cancellation).ConfigureAwait(false);
+            if (predecessor is not null)
             {
-                await foreach (var _ in FollowAsync(before.Key, position.Revision, cancellation).ConfigureAwait(false))
+                await foreach (var _ in FollowAsync(predecessor.Key, position.Revision, cancellation)
+                    .ConfigureAwait(false))
                 {
                     // Only its deletion matters.
                 }
@@ -125,20 +126,20 @@ internal sealed class LockKeys(StoreClient store, string name)
         var readOwn = new Scan(KeyRange.Of(own.Key));
 
         // The lock is idle while its next holder reads, so both reads share one round.
-        var look = new Conditional([], [Extreme(earlier, isLast: true), readOwn], []);
+        var look = new Conditional([], [FirstOrLastCreated(earlier, isLast: true), readOwn], []);
         var both = await store.DoWithRetriesAsync<ConditionalResult>(look, cancellation).ConfigureAwait(false);
-        var before = ((ScanResult)both.Results[0]).Entries is [var last] ? last : null;
+        var predecessor = ((ScanResult)both.Results[0]).Entries is [var last] ? last : null;
         var found = (ScanResult)both.Results[1];
         var revision = both.Revision;
-        if (before is not null && !Counts(before.Key))
+        if (predecessor is not null && !IsInQueue(predecessor.Key))
         {
-            (before, revision) = await FindAsync(earlier, isLast: true, cancellation).ConfigureAwait(false);
+            (predecessor, revision) = await FindAsync(earlier, isLast: true, cancellation).ConfigureAwait(false);
             found = await store.DoWithRetriesAsync<ScanResult>(readOwn, cancellation).ConfigureAwait(false);
         }
 
-        if (before is not null && before.CreateRevision < own.CreateRevision)
+        if (predecessor is not null && predecessor.CreateRevision < own.CreateRevision)
         {
-            return (new QueuePosition(own, IsFirst: false, revision), before);
+            return (new QueuePosition(own, IsFirst: false, revision), predecessor);
         }
 
         // Its own lease may have expired together with those that it waited for, or earlier.
@@ -159,7 +160,7 @@ internal sealed class LockKeys(StoreClient store, string name)
             .GetAsyncEnumerator(cancellation);
         await using (changes.ConfigureAwait(false))
         {
-            while (await MoveAsync(changes).ConfigureAwait(false) && changes.Current.Entry is { } entry)
+            while (await TryMoveNextAsync(changes).ConfigureAwait(false) && changes.Current.Entry is { } entry)
             {
                 yield return entry;
             }
@@ -182,10 +183,10 @@ internal sealed class LockKeys(StoreClient store, string name)
                     .GetAsyncEnumerator(cancellation);
                 await using (changes.ConfigureAwait(false))
                 {
-                    while (leader is null && await MoveAsync(changes).ConfigureAwait(false))
+                    while (leader is null && await TryMoveNextAsync(changes).ConfigureAwait(false))
                     {
                         (leader, revision) =
-                            (Counts(changes.Current.Key) ? changes.Current.Entry : null, changes.Current.Revision);
+                            (IsInQueue(changes.Current.Key) ? changes.Current.Entry : null, changes.Current.Revision);
                     }
                 }
             }
@@ -207,7 +208,7 @@ internal sealed class LockKeys(StoreClient store, string name)
         }
     }
 
-    private static async ValueTask<bool> MoveAsync(IAsyncEnumerator<KeyChange> changes)
+    private static async ValueTask<bool> TryMoveNextAsync(IAsyncEnumerator<KeyChange> changes)
     {
         try
         {
@@ -219,10 +220,11 @@ internal sealed class LockKeys(StoreClient store, string name)
         }
     }
 
-    private static Scan Extreme(Scan scan, bool isLast) =>
+    private static Scan FirstOrLastCreated(Scan scan, bool isLast) =>
         scan with { SortBy = EntryField.CreateRevision, Descending = isLast, Limit = 1 };
 
-    private bool Counts(string key) => key.IndexOf('/', name.Length + 1) < 0;
+    /// <summary>Whether a key below the name belongs to this lock, and not to a nested one.</summary>
+    private bool IsInQueue(string key) => key.IndexOf('/', name.Length + 1) < 0;
 
     /// <summary>
     /// Finds the first or last created key of this lock in a scan, and a revision in which it existed.
@@ -230,8 +232,8 @@ internal sealed class LockKeys(StoreClient store, string name)
     private async Task<(StoreEntry? Entry, long Revision)> FindAsync(
         Scan scan, bool isLast, CancellationToken cancellation, bool retries = true)
     {
-        var page = await ReadAsync(Extreme(scan, isLast)).ConfigureAwait(false);
-        if (page.Entries is not [var found] || Counts(found.Key))
+        var page = await ReadAsync(FirstOrLastCreated(scan, isLast)).ConfigureAwait(false);
+        if (page.Entries is not [var found] || IsInQueue(found.Key))
         {
             return (page.Entries.Count == 0 ? null : page.Entries[0], page.Revision);
         }
@@ -244,7 +246,7 @@ internal sealed class LockKeys(StoreClient store, string name)
         while (true)
         {
             page = await ReadAsync(scan).ConfigureAwait(false);
-            foreach (var entry in page.Entries.Where(entry => Counts(entry.Key)))
+            foreach (var entry in page.Entries.Where(entry => IsInQueue(entry.Key)))
             {
                 if (best.Entry is null || entry.CreateRevision > best.Entry.CreateRevision == isLast)
                 {

@@ -10,7 +10,10 @@ namespace Paxi.Actors.Store;
 // deletes the key only while another key precedes it, and revokes the lease only when the key is gone. Each lease is
 // written to the key at most once, so a late revocation cannot remove a newer key with the same name.
 
-/// <summary>An acquisition that any client can continue, on a protocol with a total order.</summary>
+/// <summary>
+/// Acquires a lock on a protocol with a total order, under an ID that lets any client repeat or continue the
+/// acquisition.
+/// </summary>
 /// <param name="id">The same for all attempts of the acquisition.</param>
 internal sealed class RepeatableLock(StoreClient store, string name, long id, LockOptions options)
 {

@@ -4,9 +4,6 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
 
-// Watches of wankeeper and vpaxos skip more changes, and report that as gaps. A vpaxos watch repeats a complete scan,
-// so it suits only a few small ranges.
-
 /// <summary>
 /// The progress of a watch when each key has its own log: a position in one replica's change feed, and the last
 /// revision of each key. When the position is lost, it opens a feed again, scans the range at the same replica, and
@@ -14,9 +11,13 @@ namespace Paxi.Actors.Store;
 /// It sends nothing itself, so the simulator can run it.
 /// <para>
 /// The next replica may lag. The first scan therefore learns the revisions of deleted keys too, and a change without a
-/// revision is reported only when a complete scan confirms it. Such a scan moves no key.
+/// revision is reported only when a complete scan confirms it. Such a scan moves no key to another owner.
 /// </para>
 /// </summary>
+/// <remarks>
+/// Watches of wankeeper and vpaxos skip more changes, and report that as gaps. A vpaxos watch repeats a complete scan,
+/// so it suits only a few small ranges.
+/// </remarks>
 internal sealed class KeyCursor
 {
     /// <summary>The length of the pause when the cursor <see cref="Pauses"/>.</summary>
@@ -33,13 +34,13 @@ internal sealed class KeyCursor
     private readonly WatchedKeys _keys;
 
     /// <summary>Keys that the last scan gave no state for, so that each is read by itself.</summary>
-    private readonly Queue<string> _missing = new();
+    private readonly Queue<string> _keysToCheck = new();
     private Phase _phase;
     private ReplicaId? _replica;
     private KeyRange _unscanned;
 
     /// <summary>False until the first scan has ended, which only learns the revisions.</summary>
-    private bool _reports;
+    private bool _reportsChanges;
 
     /// <summary>Whether the first scan has met a key without a revision, which only its value identifies.</summary>
     private bool _needsValues;
@@ -53,7 +54,7 @@ internal sealed class KeyCursor
         if (fromRevision > 0)
         {
             _keys.StartAfter(range.ToString(), Math.Max(fromRevision - 1, 1));
-            _reports = _hasFirstRevision = true;
+            _reportsChanges = _hasFirstRevision = true;
         }
     }
 
@@ -61,10 +62,20 @@ internal sealed class KeyCursor
     {
         /// <summary>Reads one key, which enables per-key revisions or shows that there are none.</summary>
         Enabling,
+
+        /// <summary>Gets a position in the replica's change feed.</summary>
         Opening,
+
+        /// <summary>Reads the range page by page.</summary>
         Scanning,
+
+        /// <summary>Reads each key that the scan gave no state for.</summary>
         Checking,
+
+        /// <summary>Reads changes from the feed.</summary>
         Following,
+
+        /// <summary>Scans the keys that may have changed without a revision.</summary>
         Confirming,
     }
 
@@ -146,13 +157,13 @@ internal sealed class KeyCursor
             return new ScanKeys(_unscanned) { WantsDeleted = true, Mode = ReadMode.Log, Timeout = ConfirmTimeout };
         }
 
-        var isKeysOnly = !_reports && !Polls && !_needsValues;
+        var isKeysOnly = !_reportsChanges && !Polls && !_needsValues;
         StoreCommand command = _phase switch
         {
             Phase.Enabling => ClientProbes.Revisions,
             Phase.Opening => WatchHold.Of(new ReadChanges([_range], 0), WatchHold.AtOnce),
             Phase.Scanning => new ScanKeys(_unscanned) { KeysOnly = isKeysOnly, WantsDeleted = true },
-            Phase.Checking => new Scan(KeyRange.Of(_missing.Peek())),
+            Phase.Checking => new Scan(KeyRange.Of(_keysToCheck.Peek())),
             _ => WatchHold.Of(
                 Position.Read([_range], wantsPrevious: false),
                 HasStarted && !HasUncertainKeys ? channel : WatchHold.AtOnce),
@@ -171,7 +182,7 @@ internal sealed class KeyCursor
         IsUpToDate = false;
         if (IsConfirming)
         {
-            return Confirm(reply.Store as KeyPage);
+            return OnConfirmingScan(reply.Store as KeyPage);
         }
 
         if (_phase == Phase.Opening && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
@@ -212,9 +223,9 @@ internal sealed class KeyCursor
                 ConfirmIfDue();
                 return batch;
             case KeyPage page:
-                return Compare(page);
+                return OnScanPage(page);
             default:
-                return Check((ScanResult)reply.Store!);
+                return OnKeyRead((ScanResult)reply.Store!);
         }
     }
 
@@ -248,8 +259,8 @@ internal sealed class KeyCursor
     private WatchBatch? Restart()
     {
         BeginScan();
-        _reports = HasStarted || _hasFirstRevision;
-        if (!_reports)
+        _reportsChanges = HasStarted || _hasFirstRevision;
+        if (!_reportsChanges)
         {
             _keys.Clear();
             InitialState?.Enqueue(new WatchBatch([], 0) { HasGap = true });
@@ -257,7 +268,7 @@ internal sealed class KeyCursor
 
         // A key that was created and deleted in the meantime has left no trace.
         var batch = HasStarted ? new WatchBatch([], 0) { HasGap = true } : null;
-        HasStarted = _reports;
+        HasStarted = _reportsChanges;
         return batch;
     }
 
@@ -266,26 +277,26 @@ internal sealed class KeyCursor
         _phase = Phase.Scanning;
         _unscanned = _range.IsSingle ? _range with { End = (byte[])[.. _range.Start.Span, 0] } : _range;
         _keys.BeginScan();
-        _missing.Clear();
+        _keysToCheck.Clear();
     }
 
-    private WatchBatch? Compare(KeyPage page)
+    private WatchBatch? OnScanPage(KeyPage page)
     {
-        if (!_reports && !Polls && !_needsValues && page.Keys.Any(static key => key.Entry is { ModRevision: 0 }))
+        if (!_reportsChanges && !Polls && !_needsValues && page.Keys.Any(static key => key.Entry is { ModRevision: 0 }))
         {
             _needsValues = true;
             return null;
         }
 
         // With a feed, old deletes are forgotten, so the deleted keys that are not known would be reported again.
-        var batch = Report(
-            StatesOf(page).Where(state => state.Entry is not null || Polls || !_reports || _keys.Contains(state.Key)));
+        var batch = Report(StatesOf(page)
+            .Where(state => state.Entry is not null || Polls || !_reportsChanges || _keys.Contains(state.Key)));
         foreach (var (key, entry) in page.Keys)
         {
             _keys.MarkListed(key);
             if (entry is null)
             {
-                _missing.Enqueue(key);
+                _keysToCheck.Enqueue(key);
             }
         }
 
@@ -297,30 +308,30 @@ internal sealed class KeyCursor
 
         foreach (var key in _keys.Unlisted)
         {
-            _missing.Enqueue(key);
+            _keysToCheck.Enqueue(key);
         }
 
         CheckNext();
         return batch;
     }
 
-    private WatchBatch? Check(ScanResult found)
+    private WatchBatch? OnKeyRead(ScanResult found)
     {
         var entry = found.Entries is [var present] ? present : null;
-        var batch = Report([new KeyChange(_missing.Dequeue(), found.Revision, entry, null)]);
+        var batch = Report([new KeyChange(_keysToCheck.Dequeue(), found.Revision, entry, null)]);
         CheckNext();
         return batch;
     }
 
     private void CheckNext()
     {
-        if (_missing.Count > 0)
+        if (_keysToCheck.Count > 0)
         {
             _phase = Phase.Checking;
             return;
         }
 
-        (_phase, _reports, HasStarted, IsUpToDate) = (Phase.Following, true, HasStarted || Polls, Polls);
+        (_phase, _reportsChanges, HasStarted, IsUpToDate) = (Phase.Following, true, HasStarted || Polls, Polls);
         if (Polls)
         {
             BeginScan();
@@ -346,7 +357,7 @@ internal sealed class KeyCursor
 
     /// <summary>Applies a confirming scan. A key without a state is being written, and stays in doubt.</summary>
     /// <param name="page">Null if the scan has failed.</param>
-    private WatchBatch? Confirm(KeyPage? page)
+    private WatchBatch? OnConfirmingScan(KeyPage? page)
     {
         var scanned = page?.Rest is { } rest ? _unscanned with { End = rest.Start } : _unscanned;
         (_phase, _unscanned) = page?.Rest is { } next ? (Phase.Confirming, next) : (Phase.Following, _unscanned);
@@ -363,7 +374,7 @@ internal sealed class KeyCursor
 
     private WatchBatch? Report(IEnumerable<KeyChange> states)
     {
-        if (_reports)
+        if (_reportsChanges)
         {
             return _keys.Take(states, areCurrent: Polls);
         }

@@ -1,8 +1,9 @@
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Counts the current page of a watch's initial state among the buffers of all watches. While those are full, the watch
-/// reads small pages, so it never waits for a stalled listener.
+/// Limits the memory of a watch that reads the existing keys of its range page by page. The current page counts against
+/// the limit for the buffers of all watches. While those are full, the watch reads small pages, so it never waits for a
+/// stalled listener.
 /// </summary>
 internal sealed class PageReservation(WatchBounds bounds) : IDisposable
 {
@@ -18,18 +19,18 @@ internal sealed class PageReservation(WatchBounds bounds) : IDisposable
     {
         KeyChange[] keys = [.. page.Select(static key => new KeyChange(key.Key, 0, key.Entry, null))];
         var bytes = WatchBuffer.SizeOf(keys);
-        Hold(0);
+        Reserve(0);
         var fits = Limit == 1 || bytes <= SmallPageBytes || bounds.HasRoom(0, bytes);
         Limit = fits && bounds.HasRoom(0, 2L * StoreLimits.PageBytes)
             ? ScanKeys.MaxKeys
             : (int)Math.Max(1, Math.Min(Limit, keys.Length) * (SmallPageBytes / 2) / Math.Max(bytes, 1));
-        Hold(fits ? bytes : 0);
+        Reserve(fits ? bytes : 0);
         return fits;
     }
 
-    public void Dispose() => Hold(0);
+    public void Dispose() => Reserve(0);
 
-    private void Hold(long bytes)
+    private void Reserve(long bytes)
     {
         bounds.Count(bytes - _bytes);
         _bytes = bytes;

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Store;
 internal sealed class PerKeyWatchReader(
     StoreClientBase store, KeyRange range, WatchOptions options, WatchBounds bounds) : WatchReader(store, range, bounds)
 {
-    private readonly KeyCursor _keys = new(
+    private readonly KeyCursor _keyCursor = new(
         range, options.FromRevision, options.NameBudget is null ? null : NameBudget.DeletedBytes)
     {
         InitialState = options.OnInitialState is null ? null : new(),
@@ -23,19 +23,20 @@ internal sealed class PerKeyWatchReader(
     private long _nameBytes;
 
     /// <summary>
-    /// It alternates while reads fail, so the watch tries other replicas without moving the watches that are served.
+    /// Whether a refused read fails instead of moving the client to another replica. It alternates while reads fail, so
+    /// the watch tries other replicas without moving the watches that are served.
     /// </summary>
     private bool _isPinned = true;
     private bool _isCutOff;
 
     public override ChannelKind Kind => new(WantsPrevious: false, IsPerKey: true, _isPinned, _isCutOff);
 
-    private SemaphoreSlim ReadSlots => _failures > 0 || _keys.IsConfirming ? Bounds.SlowReads : Bounds.Reads;
+    private SemaphoreSlim ReadSlots => _failures > 0 || _keyCursor.IsConfirming ? Bounds.SlowReads : Bounds.Reads;
 
     public override async Task<long> BeginAsync(CancellationToken cancellation)
     {
         using var reservation = options.OnInitialState is null ? null : new PageReservation(Bounds);
-        while (!_keys.IsUpToDate && Buffer.IsEmpty)
+        while (!_keyCursor.IsUpToDate && Buffer.IsEmpty)
         {
             await ReadAsync(reservation, cancellation).ConfigureAwait(false);
             if (Buffer.Failure is { } failure)
@@ -43,7 +44,7 @@ internal sealed class PerKeyWatchReader(
                 throw failure;
             }
 
-            while (_keys.InitialState?.TryDequeue(out var state) == true)
+            while (_keyCursor.InitialState?.TryDequeue(out var state) == true)
             {
                 await options.OnInitialState!(state).ConfigureAwait(false);
             }
@@ -62,8 +63,8 @@ internal sealed class PerKeyWatchReader(
 
     public override void Take(in ChannelPage page)
     {
-        Advance(_keys.Follow(page.Changes, page.End));
-        CanUseChannel = Buffer.Failure is null && !_keys.HasUncertainKeys;
+        Advance(_keyCursor.Follow(page.Changes, page.End));
+        CanUseChannel = Buffer.Failure is null && !_keyCursor.HasUncertainKeys;
     }
 
     public override void Close()
@@ -75,13 +76,13 @@ internal sealed class PerKeyWatchReader(
     private async Task ReadAsync(PageReservation? reservation, CancellationToken cancellation)
     {
         CanUseChannel = false;
-        if (_keys.Pauses)
+        if (_keyCursor.Pauses)
         {
             await Store.SleepAsync(KeyCursor.PollInterval, cancellation).ConfigureAwait(false);
             Store.ThrowIfEnded(cancellation);
         }
 
-        var command = _keys.Next(WatchHold.AtOnce);
+        var command = _keyCursor.Next(WatchHold.AtOnce);
         if (reservation is not null && command is ScanKeys scan)
         {
             command = scan with { Limit = reservation.Limit };
@@ -99,8 +100,8 @@ internal sealed class PerKeyWatchReader(
             return;
         }
 
-        Advance(_keys.Take(reply));
-        CanUseChannel = Buffer.Failure is null && _keys is { IsUpToDate: true, Pauses: false };
+        Advance(_keyCursor.Take(reply));
+        CanUseChannel = Buffer.Failure is null && _keyCursor is { IsUpToDate: true, Pauses: false };
         if (reply.Outcome != Outcome.Done)
         {
             await Store.PauseAsync(failures: 0, cancellation).ConfigureAwait(false);
@@ -121,7 +122,7 @@ internal sealed class PerKeyWatchReader(
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Store.Closed);
             var sent = command with
             {
-                HasPriority = !_keys.IsConfirming,
+                HasPriority = !_keyCursor.IsConfirming,
                 IsPinned = _isPinned && command.FollowsWatches,
             };
             var reply = await Store.SendAsync(sent, ended.Token).ConfigureAwait(false);
@@ -132,9 +133,9 @@ internal sealed class PerKeyWatchReader(
             }
 
             Store.ThrowIfEnded(cancellation);
-            if (_keys.Survives(command, reply))
+            if (_keyCursor.Survives(command, reply))
             {
-                _failures += StoreClientBase.IsRefusedScan(command, reply) && !_keys.IsConfirming ? 1 : 0;
+                _failures += StoreClientBase.IsRefusedScan(command, reply) && !_keyCursor.IsConfirming ? 1 : 0;
                 return reply;
             }
 
@@ -172,11 +173,11 @@ internal sealed class PerKeyWatchReader(
     /// <summary>Follows the key cursor, and buffers what it has reported unless its keys exceed the budget.</summary>
     private void Advance(WatchBatch? batch)
     {
-        Cursor = _keys.Position;
-        if (options.NameBudget?.TryGrow(ref _nameBytes, _keys.NameBytes) == false)
+        Cursor = _keyCursor.Position;
+        if (options.NameBudget?.TryGrow(ref _nameBytes, _keyCursor.NameBytes) == false)
         {
             Buffer.Failure = NameBudget.Refusal();
-            _keys.Abandon();
+            _keyCursor.Abandon();
         }
         else if (batch is not null)
         {

@@ -30,12 +30,12 @@ internal sealed class TotalOrderWatchReader(
 
         // A watch that starts in the future joins the others, and drops the changes before its first revision.
         var isAhead = from == 0 || from > page.Revision;
-        TakeOwn(isAhead ? page with { NextRevision = page.Revision + 1, NextIndex = 0 } : page);
+        TakeOwnPage(isAhead ? page with { NextRevision = page.Revision + 1, NextIndex = 0 } : page);
         return isAhead ? page.Revision : from - 1;
     }
 
     public override async Task CatchUpAsync(CancellationToken cancellation) =>
-        TakeOwn(await ReadAsync(Cursor, cancellation).ConfigureAwait(false));
+        TakeOwnPage(await ReadAsync(Cursor, cancellation).ConfigureAwait(false));
 
     public override void OnChannelAnswered(long storeRevision) => OnAnswered(storeRevision);
 
@@ -47,10 +47,10 @@ internal sealed class TotalOrderWatchReader(
 
     public override void Take(in ChannelPage page) => Take(page.Changes, page.Bytes, page.End);
 
-    private static KeyChange[] From(long revision, IReadOnlyList<KeyChange> changes) =>
+    private static KeyChange[] ChangesFrom(long revision, IReadOnlyList<KeyChange> changes) =>
         [.. changes.SkipWhile(change => change.Revision < revision)];
 
-    private void TakeOwn(ChangesResult page)
+    private void TakeOwnPage(ChangesResult page)
     {
         OnAnswered(page.Revision);
         Take(page.Changes, WatchBuffer.SizeOf(page.Changes), WatchCursor.After(page));
@@ -62,7 +62,7 @@ internal sealed class TotalOrderWatchReader(
         var first = Math.Max(Cursor.Revision, options.FromRevision);
         if (changes.Count > 0 && changes[0].Revision < first)
         {
-            changes = From(first, changes);
+            changes = ChangesFrom(first, changes);
             bytes = WatchBuffer.SizeOf(changes);
         }
 

@@ -3,9 +3,9 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Hands the changes of a key range to one listener. While the watch is up to date, it is in a channel, which fills its
-/// buffer. If the buffer is full or the watch starts in the past, it catches up outside a channel, by reading one page
-/// whenever the listener asks.
+/// Hands the changes of a key range to one listener. While the watch is up to date, it is in a
+/// <see cref="WatchChannel"/>, a shared long poll that fills its buffer. If the buffer is full or the watch starts in
+/// the past, it catches up outside a channel, by reading one page whenever the listener asks.
 /// </summary>
 /// <remarks>
 /// In a channel, the reader and its buffer are used only under the lock. Outside, only the listener uses them, so its
@@ -25,9 +25,9 @@ internal sealed class Watch(
     private bool _isInChannel;
 
     /// <summary>The revision of the last batch that the listener got.</summary>
-    private long _delivered;
+    private long _deliveredRevision;
 
-    public WatchBatch FirstBatch => new([], _delivered) { IsStale = reader.IsStale };
+    public WatchBatch FirstBatch => new([], _deliveredRevision) { IsStale = reader.IsStale };
 
     public WatchCursor? CursorInChannel
     {
@@ -44,7 +44,7 @@ internal sealed class Watch(
 
     /// <summary>Whether the watch has reached a revision that the listener has asked for and not got.</summary>
     private bool IsProgressDue =>
-        options.Progress?.Wanted is { } wanted && _delivered < wanted && wanted < reader.Cursor.Revision;
+        options.Progress?.Wanted is { } wanted && _deliveredRevision < wanted && wanted < reader.Cursor.Revision;
 
     /// <summary>Finds the first position, and returns this watch. If that fails, it disposes of the watch.</summary>
     public async Task<Watch> BeginAsync()
@@ -52,7 +52,7 @@ internal sealed class Watch(
         options.Progress?.Attach(OnProgressRequested);
         try
         {
-            _delivered = await reader.BeginAsync(cancellation).ConfigureAwait(false);
+            _deliveredRevision = await reader.BeginAsync(cancellation).ConfigureAwait(false);
         }
         catch
         {
@@ -102,7 +102,7 @@ internal sealed class Watch(
         reader.OnChannelAnswered(page.StoreRevision);
         lock (_gate)
         {
-            if (_isInChannel && !Follow(page))
+            if (_isInChannel && !TryTakePage(page))
             {
                 LeaveChannel();
             }
@@ -142,7 +142,7 @@ internal sealed class Watch(
     }
 
     /// <summary>Takes a page of the channel. Returns false if the watch has to continue by itself.</summary>
-    private bool Follow(in ChannelPage page)
+    private bool TryTakePage(in ChannelPage page)
     {
         if (reader.IsFromOtherFeed(page))
         {
@@ -182,7 +182,7 @@ internal sealed class Watch(
             }
 
             reader.Buffer.IsAwaited = batch is null;
-            _delivered = batch?.Revision ?? _delivered;
+            _deliveredRevision = batch?.Revision ?? _deliveredRevision;
             return batch;
         }
     }

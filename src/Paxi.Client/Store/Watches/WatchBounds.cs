@@ -15,7 +15,7 @@ internal sealed class WatchBounds
     /// <summary>
     /// A buffer may always hold this much, so that stalled listeners do not force the others to read the history.
     /// </summary>
-    private const long OwnBytes = 4 << 10;
+    private const long GuaranteedBytes = 4 << 10;
 
     public const int MaxReads = 64;
 
@@ -32,7 +32,7 @@ internal sealed class WatchBounds
 
     /// <summary>Whether a buffer of this size may take more bytes.</summary>
     public bool HasRoom(long held, long more) =>
-        held + more <= OwnBytes || Interlocked.Read(ref _buffered) + more <= MaxBufferedBytes;
+        held + more <= GuaranteedBytes || Interlocked.Read(ref _buffered) + more <= MaxBufferedBytes;
 
     /// <param name="bytes">Negative for bytes that have left a buffer.</param>
     public void Count(long bytes) => Interlocked.Add(ref _buffered, bytes);

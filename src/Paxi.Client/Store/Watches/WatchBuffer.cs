@@ -8,7 +8,7 @@ internal sealed class WatchBuffer(WatchBounds bounds)
     /// <summary>A buffer that holds this much takes no further page.</summary>
     public const int MaxBytes = 1 << 20;
 
-    private const int BytesOfChange = 128;
+    private const int OverheadBytesPerChange = 128;
 
     private readonly Queue<(WatchBatch Batch, long Bytes)> _batches = new();
     private long _bytes;
@@ -28,7 +28,7 @@ internal sealed class WatchBuffer(WatchBounds bounds)
         for (var at = 0; at < changes.Count; at++)
         {
             var change = changes[at];
-            bytes += BytesOfChange + (2 * change.Key.Length) + (change.Entry?.Value.Length ?? 0)
+            bytes += OverheadBytesPerChange + (2 * change.Key.Length) + (change.Entry?.Value.Length ?? 0)
                 + (change.Previous?.Value.Length ?? 0);
         }
 

@@ -25,7 +25,7 @@ internal sealed class WatchChannels(StoreClientBase store)
         {
             if (!_byRange.TryGetValue((range, kind), out var members))
             {
-                _byRange[(range, kind)] = members = WithRoom(kind);
+                _byRange[(range, kind)] = members = FindOrStartChannel(kind);
                 members.Watches[range] = [];
                 members.Bytes += range.Start.Length + range.End.Length;
             }
@@ -70,7 +70,7 @@ internal sealed class WatchChannels(StoreClientBase store)
         }
     }
 
-    private Members WithRoom(ChannelKind kind)
+    private Members FindOrStartChannel(ChannelKind kind)
     {
         var members = _channels.Find(members => members.Kind == kind
             && members.Watches.Count < MaxRanges && members.Bytes <= MaxRangeBytes);

@@ -1,8 +1,9 @@
 namespace Paxi.Actors.Store;
 
-// A watch does not know the revision floor, so it may report a gap at a key's first revision above the floor, and
-// while the replicas have different floors. Of several values that were written in one slot, only the last shows its
-// lease. A replica that lags by more than MaxDeleted deletes could repeat a change.
+// After a cluster has erased or lost keys, revisions continue above a lower bound, the revision floor. A watch does not
+// know it, so it may report a gap at a key's first revision above the floor, and while the replicas have different
+// floors. Of several values that were written in one slot, only the last shows its lease. A replica that lags by more
+// than MaxDeleted deletes could repeat a change.
 //
 // A replica sends its watchers elsewhere if it has no vote, has a stalled disk or is catching up. It also does so if it
 // reaches neither a majority of all voters nor one of its zone. A zone of one replica that is cut off keeps only
@@ -11,7 +12,7 @@ namespace Paxi.Actors.Store;
 /// <summary>
 /// The last revision of each key of one watch, where each key has its own log. It keeps the changes of a key in order,
 /// whichever scan or feed they come from, and finds the gaps between them. States without a revision have no order, so
-/// one that differs from the known state is only a doubt: the replica that shows it may lag.
+/// one that differs from the known state only makes the key uncertain: the replica that shows it may lag.
 /// </summary>
 /// <param name="maxDeletedBytes">If set, a limit for all deleted keys, including those of the first scan.</param>
 internal sealed class WatchedKeys(int? maxDeletedBytes = null)
@@ -19,7 +20,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
     /// <summary>The most reported deletes to remember, in case the next replica still has those keys.</summary>
     private const int MaxDeleted = 65_536;
 
-    private const int BytesOfEntry = 128;
+    private const int BytesPerEntry = 128;
 
     private readonly Dictionary<string, Known> _known = new(StringComparer.Ordinal);
     private readonly Queue<(string Key, long Revision)> _deleted = new();
@@ -83,7 +84,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
     /// <returns>Null if nothing is new.</returns>
     public WatchBatch? Take(IEnumerable<KeyChange> changes, bool areCurrent)
     {
-        List<KeyChange>? news = null;
+        List<KeyChange>? newChanges = null;
         foreach (var found in changes)
         {
             // The cluster may have erased or lost a key that has no trace any more, or the replica may lag. The
@@ -105,7 +106,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
                 continue;
             }
 
-            (news ??= []).Add(MayFollowGap(found, known, isKnown) ? change with { HasGap = true } : change);
+            (newChanges ??= []).Add(MayFollowGap(found, known, isKnown) ? change with { HasGap = true } : change);
 
             // A watch from a revision may wait for a key that was never written, and that reaches the revision later.
             Set(change.Key, hasVanished ? next with { Revision = known.Revision, HasVanished = true } : next);
@@ -115,7 +116,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
             }
         }
 
-        return news is null ? null : new WatchBatch(news, 0);
+        return newChanges is null ? null : new WatchBatch(newChanges, 0);
     }
 
     /// <summary>Whether the watch may have missed a change between the known state and this one.</summary>
@@ -169,7 +170,7 @@ internal sealed class WatchedKeys(int? maxDeletedBytes = null)
         return state with { Hash = hash.ToHashCode() };
     }
 
-    private static int SizeOf(string key) => BytesOfEntry + (2 * key.Length);
+    private static int SizeOf(string key) => BytesPerEntry + (2 * key.Length);
 
     private void Set(string key, Known state)
     {
