@@ -96,6 +96,7 @@ internal static class JournalDownload
                 }
 
                 records.Add(record);
+                // The constant stands for the memory of the record itself, so that tiny records also fill a batch.
                 bytes += 64 + record.Key.Length + record.Value.Length;
             }
 

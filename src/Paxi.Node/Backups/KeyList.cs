@@ -13,7 +13,10 @@ using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Backups;
 
-/// <summary>Downloads one replica's key names from <see cref="KeysEndpoint"/> into a temporary file.</summary>
+/// <summary>
+/// One replica's key names, for a backup by <see cref="ListedKeys"/>. They are downloaded into a temporary file, in the
+/// format of <see cref="KeysEndpoint"/>: each key follows its 16-bit length, and a length of 0 ends the list.
+/// </summary>
 /// <param name="admin">The channel to a replica without a REST port; null if there is none.</param>
 internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDisposable
 {
@@ -35,14 +38,14 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
     /// <summary>Merges the lists in byte order, without duplicates.</summary>
     public static IEnumerable<string> Merge(IEnumerable<KeyList> lists)
     {
-        var heads = new PriorityQueue<BinaryReader, ObjectKey>();
+        var readersByNextKey = new PriorityQueue<BinaryReader, ObjectKey>();
         foreach (var list in lists)
         {
             list._file!.Position = 0;
             Advance(new BinaryReader(list._file));
         }
 
-        for (var last = default(ObjectKey); heads.TryDequeue(out var reader, out var key); last = key)
+        for (var last = default(ObjectKey); readersByNextKey.TryDequeue(out var reader, out var key); last = key)
         {
             Advance(reader);
             if (key != last)
@@ -55,7 +58,7 @@ internal sealed class KeyList(ReplicaAddress replica, AdminChannel? admin) : IDi
         {
             if (reader.ReadUInt16() is > 0 and var length)
             {
-                heads.Enqueue(reader, new ObjectKey(reader.ReadBytes(length)));
+                readersByNextKey.Enqueue(reader, new ObjectKey(reader.ReadBytes(length)));
             }
         }
     }

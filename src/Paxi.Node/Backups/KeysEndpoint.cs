@@ -23,13 +23,15 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
     public const string Path = "_paxi/keys";
     public const string ReplicaHeader = "Paxi-Replica";
 
-    /// <summary>See <see cref="KeyListing.EpochOf"/>. The command of da70e9b6 requires this header.</summary>
+    /// <summary>See <see cref="KeyListing.EpochOf"/>. The previous release (da70e9b6) requires it.</summary>
     public const string EpochHeader = "Paxi-Epoch";
 
     /// <summary>See <see cref="KeyListing.QuorumsOf"/>.</summary>
     public const string QuorumsHeader = "Paxi-Quorums";
 
-    /// <summary>A server of da70e9b6 sends data of feature level 4 only to a request with this parameter.</summary>
+    /// <summary>
+    /// A query parameter without which a server of the previous release (da70e9b6) sends no data of feature level 4.
+    /// </summary>
     public const string Extended = "extended";
 
     public static readonly TimeSpan RequestTimeout = KeyListing.Timeout;
@@ -45,9 +47,9 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         {
             await Answers.NotAKeyAsync(context, path.Segment);
         }
-        else if (path.Parameter("of") is { } of)
+        else if (path.Parameter("of") is { } replicaIds)
         {
-            await CheckQuorumAsync(context, of);
+            await CheckQuorumAsync(context, replicaIds);
         }
         else if (await KeyListing.Turn.WaitAsync(RequestTimeout, context.RequestAborted))
         {
@@ -66,10 +68,10 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         }
     }
 
-    private async Task CheckQuorumAsync(HttpContext context, string of)
+    private async Task CheckQuorumAsync(HttpContext context, string replicaIds)
     {
         var ids = new List<ReplicaId>();
-        foreach (var word in of.Split(','))
+        foreach (var word in replicaIds.Split(','))
         {
             if (!ReplicaId.TryParse(word, out var id))
             {
@@ -168,9 +170,9 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         catch (AskTimeoutException)
         {
             // A role may still be using the original query, so this returns a new one.
-            var silence = new KeysQuery(wantsKeys: false);
-            silence.Refuse(ReplicaAdmin.NoAnswer);
-            return silence;
+            var refused = new KeysQuery(wantsKeys: false);
+            refused.Refuse(ReplicaAdmin.NoAnswer);
+            return refused;
         }
     }
 }

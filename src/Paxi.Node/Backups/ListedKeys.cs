@@ -20,17 +20,17 @@ internal sealed class ListedKeys : IDisposable
     /// <summary>The limit of concurrent reads. Each may return a value of 1 MiB.</summary>
     private const int ReadsAtOnce = 128;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    private readonly KeyList[] _all;
+    private readonly KeyList[] _lists;
     private readonly AdminChannel? _admin;
-    private KeyList[] _enough = [];
+    private KeyList[] _quorumLists = [];
     private volatile bool _mayHaveLeases = true;
 
     private ListedKeys(PaxiSettings settings, AdminChannel? admin)
     {
         _admin = admin;
-        _all = [.. settings.Replicas.Select(replica => new KeyList(replica, admin))];
+        _lists = [.. settings.Replicas.Select(replica => new KeyList(replica, admin))];
     }
 
     public static ExportedKey ToExported(StoreEntry entry) =>
@@ -53,7 +53,7 @@ internal sealed class ListedKeys : IDisposable
 
             keys.Dispose();
             cancellation.ThrowIfCancellationRequested();
-            if (keys._all.FirstOrDefault(static list => list.IsDenied) is { } denied)
+            if (keys._lists.FirstOrDefault(static list => list.IsDenied) is { } denied)
             {
                 throw new DeniedException(denied.Problem);
             }
@@ -63,7 +63,7 @@ internal sealed class ListedKeys : IDisposable
                 throw new PaxiFailedException(Replies.Failed(problem));
             }
 
-            await Task.Delay(Pause, cancellation);
+            await Task.Delay(RetryDelay, cancellation);
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class ListedKeys : IDisposable
         IPaxiClient client, KeyRange range, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var reads = new Queue<Task<ExportedKey?>>();
-        using var names = KeyList.Merge(_enough).Where(key => range.Contains(KeyEncoding.GetBytes(key)))
+        using var names = KeyList.Merge(_quorumLists).Where(key => range.Contains(KeyEncoding.GetBytes(key)))
             .GetEnumerator();
         while (true)
         {
@@ -94,7 +94,7 @@ internal sealed class ListedKeys : IDisposable
         }
     }
 
-    public void Dispose() => Array.ForEach(_all, static list => list.Dispose());
+    public void Dispose() => Array.ForEach(_lists, static list => list.Dispose());
 
     private async Task<ExportedKey?> ReadAsync(IPaxiClient client, Get get, CancellationToken cancellation)
     {
@@ -141,34 +141,34 @@ internal sealed class ListedKeys : IDisposable
     /// <returns>Null on success, or else the reason for the failure.</returns>
     private async Task<string?> FetchAsync(HttpClient http, CancellationToken cancellation)
     {
-        using var rest = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        Task[] fetches = [.. _all.Select(list => list.FetchAsync(http, answered: null, rest.Token))];
-        var verdict = "none has answered";
+        using var pendingFetches = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        Task[] fetches = [.. _lists.Select(list => list.FetchAsync(http, answered: null, pendingFetches.Token))];
+        var reason = "none has answered";
         await foreach (var fetch in Task.WhenEach(fetches))
         {
-            if (_all[Array.IndexOf(fetches, fetch)] is not { Quorums: { } quorums } last)
+            if (_lists[Array.IndexOf(fetches, fetch)] is not { Quorums: { } quorums } last)
             {
                 continue;
             }
 
-            // The replicas know the quorums. The second request fetches no keys: it asks this replica whether the lists
-            // of its quorums are enough, and names the quorums only if they are.
-            KeyList[] together = [.. _all.Where(list => list.Quorums == quorums)];
-            using var judge = new KeyList(last.Replica, _admin);
-            await judge.FetchAsync(http, [.. together.Select(static list => list.Replica.Id)], cancellation);
-            if (judge.Quorums == quorums)
+            // Only the replicas know the quorums. So a second request, which fetches no keys, asks this replica whether
+            // the lists with its quorums cover all keys. The answer has Quorums only if they do.
+            KeyList[] sameQuorums = [.. _lists.Where(list => list.Quorums == quorums)];
+            using var quorumCheck = new KeyList(last.Replica, _admin);
+            await quorumCheck.FetchAsync(http, [.. sameQuorums.Select(static list => list.Replica.Id)], cancellation);
+            if (quorumCheck.Quorums == quorums)
             {
-                _enough = together;
+                _quorumLists = sameQuorums;
                 break;
             }
 
-            verdict = judge.Quorums is null ? judge.Problem : "the membership is changing";
+            reason = quorumCheck.Quorums is null ? quorumCheck.Problem : "the membership is changing";
         }
 
-        await rest.CancelAsync();
+        await pendingFetches.CancelAsync();
         await Task.WhenAll(fetches);
-        var silent = _all.Where(static list => list.Quorums is null).GroupBy(static list => list.Problem)
+        var silent = _lists.Where(static list => list.Quorums is null).GroupBy(static list => list.Problem)
             .Select(static same => $"; {string.Join(", ", same.Select(static list => list.Replica.Id))}: {same.Key}");
-        return _enough.Length > 0 ? null : $"too few replicas listed their keys: {verdict}{string.Concat(silent)}";
+        return _quorumLists.Length > 0 ? null : $"too few replicas listed their keys: {reason}{string.Concat(silent)}";
     }
 }

@@ -7,9 +7,9 @@ using Paxi.Node.Export;
 namespace Paxi.Node.Backups;
 
 /// <summary>
-/// Reads the keys of a store that has no common revision. It prefers scans, because a read of a single key counts for
-/// the steal policy, so regular backups would move every rarely used key to their zone. If the protocol
-/// has no scans, or a page fails, the remaining keys come from <see cref="ListedKeys"/>.
+/// Reads the keys of a store that has no common revision, for a backup. It prefers scans, because wpaxos counts each
+/// read of a single key when it chooses the key's owner, so regular backups would move every rarely used key to their
+/// zone. If the protocol has no scans, or a page fails, the remaining keys come from <see cref="ListedKeys"/>.
 /// </summary>
 /// <param name="scan">Reads one page; null if the store is known to refuse that.</param>
 /// <param name="readListed">Lists the keys of a range, and reads each.</param>

@@ -18,7 +18,7 @@ namespace Paxi.Node.Backups;
 /// The body is a <see cref="JournalStream"/> with one record for each key.
 /// <code>
 /// query := from=state, start=HEX, end=HEX (a KeyRange), revision=N (the lowest), cluster=ID (optional)
-/// table := 0 for a key in order | 1 for one that comes early
+/// table := 0 for a key in order | 1 for one that is sent ahead of its order
 /// key   := lease i64, key
 /// </code>
 /// </summary>

@@ -24,6 +24,7 @@ internal sealed class Backend(
     ReplicaPosition position, NodeMemory memory)
     : IDisposable
 {
+    /// <summary>A larger result is processed on the thread pool, so that it does not delay the client actor.</summary>
     private const int MaxInlineEntries = 16;
 
     /// <summary>How long commands in flight may take to complete at shutdown.</summary>
@@ -35,7 +36,7 @@ internal sealed class Backend(
 
     private readonly TimeSpan _timeout = deployment.Client([access.Self]).Timeout;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly CancellationTokenSource _givingUp = new();
+    private readonly CancellationTokenSource _stopTimeout = new();
     private long _failedProposals;
 
     public IPaxiClient Client => client;
@@ -142,13 +143,16 @@ internal sealed class Backend(
     /// </summary>
     /// <param name="call">Null for a command that serves several calls.</param>
     public async Task<Reply> SendAsync(Command command, ServerCallContext? call) =>
-        await RetryInBulkAsync(command, await client.SendAsync(ForCall(command, call), _givingUp.Token), call);
+        await RetryInBulkAsync(command, await client.SendAsync(ForCall(command, call), _stopTimeout.Token), call);
 
-    /// <summary>Sends a call's last command. After a small result, the caller continues in the client actor.</summary>
+    /// <summary>
+    /// Sends the last command of a call. After a small result, the caller continues inline in the client actor, which
+    /// saves a context switch.
+    /// </summary>
     public async ValueTask<Reply> SendLastAsync(Command command, ServerCallContext call)
     {
         var reply = await client.SendInlineAsync(ForCall(command, call));
-        if (reply.Outcome != Outcome.Done || Entries(reply.Store) > MaxInlineEntries)
+        if (reply.Outcome != Outcome.Done || CountEntries(reply.Store) > MaxInlineEntries)
         {
             await Task.Yield();
             return await RetryInBulkAsync(command, reply, call);
@@ -219,37 +223,37 @@ internal sealed class Backend(
     /// <summary>Ends long-lived calls now and the others soon, each with a status that reflects its outcome.</summary>
     public Task StopAsync()
     {
-        _givingUp.CancelAfter(StopTimeout);
+        _stopTimeout.CancelAfter(StopTimeout);
         return _stopping.CancelAsync();
     }
 
     public void Dispose()
     {
         _stopping.Dispose();
-        _givingUp.Dispose();
+        _stopTimeout.Dispose();
     }
 
     private ValueTask<Reply> RetryInBulkAsync(Command command, Reply reply, ServerCallContext? call) =>
         BulkDeletes.Replace(command, reply) is { } bulk
-            ? new(client.SendAsync(ForCall(bulk, call), _givingUp.Token))
+            ? new(client.SendAsync(ForCall(bulk, call), _stopTimeout.Token))
             : new(reply);
 
-    private static int Entries(StoreResult? result) => result switch
+    private static int CountEntries(StoreResult? result) => result switch
     {
         ScanResult scan => scan.Entries.Count,
         DeleteResult delete => delete.Previous.Count,
-        ConditionalResult parts => parts.Results.Sum(Entries),
+        ConditionalResult parts => parts.Results.Sum(CountEntries),
         _ => 1,
     };
 
     /// <summary>Limits the command to the call's deadline, and to the leases that the caller may use.</summary>
-    private Command ForCall(Command command, ServerCallContext? call) => Until(
+    private Command ForCall(Command command, ServerCallContext? call) => WithDeadline(
         call is not null && HasTotalOrder && EtcdCall.Of(call).Access?.ScopeOf(command) is { } scope
             ? (StoreCommand)command with { LeaseScope = scope }
             : command,
         call);
 
-    private Command Until(Command command, ServerCallContext? call) =>
+    private Command WithDeadline(Command command, ServerCallContext? call) =>
         call is not null && EtcdCall.Of(call).TimeLeft is { } left && left < _timeout
             ? command with { Timeout = left > MinTimeout ? left : MinTimeout }
             : command;

@@ -18,9 +18,9 @@ internal static class Compactions
     /// <exception cref="RpcException">The compaction did not succeed.</exception>
     public static async Task<long> DoAsync(Backend backend, long revision, ServerCallContext call)
     {
-        var half = (EtcdCall.Of(call).TimeLeft / 2) ?? Compact.Grace;
+        var halfTimeLeft = (EtcdCall.Of(call).TimeLeft / 2) ?? Compact.Grace;
         using var grace = new CancellationTokenSource(
-            TimeSpan.FromTicks(Math.Clamp(half.Ticks, 0, Compact.Grace.Ticks)));
+            TimeSpan.FromTicks(Math.Clamp(halfTimeLeft.Ticks, 0, Compact.Grace.Ticks)));
         await WaitForWatchesAsync(backend.AskVoters, revision, grace.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return (await backend.WriteAsync<StoreResult>(new Compact(revision), call)).Revision;

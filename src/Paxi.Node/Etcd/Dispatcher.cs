@@ -128,7 +128,7 @@ internal sealed partial class Dispatcher
         try
         {
             _guard.Authorize(call, request);
-            await BeginAsync(call);
+            await CheckLeaderAsync(call);
             var serving = method.Serve(request, call);
             await (method.ResponseOf is null ? serving : serving.WaitAsync(_givingUp));
             call.RequestMemory?.Dispose();
@@ -140,13 +140,13 @@ internal sealed partial class Dispatcher
                 call.Hold(await ReserveResponseAsync(call, bytes));
             }
 
-            Record(call, StatusCode.OK, began);
+            RecordDuration(call, StatusCode.OK, began);
             return response;
         }
         catch (Exception fault)
         {
             var error = ErrorOf(call, fault);
-            Record(call, error.StatusCode, began);
+            RecordDuration(call, error.StatusCode, began);
             throw error;
         }
     }
@@ -162,7 +162,7 @@ internal sealed partial class Dispatcher
         return reservation?.BeginTransfer(call.Abort);
     }
 
-    private async ValueTask BeginAsync(EtcdCall call)
+    private async ValueTask CheckLeaderAsync(EtcdCall call)
     {
         // "No leader" ends a client's watch permanently, so watches get LeaderProbe's grace period instead.
         if (LeaderProbe.IsRequired(call) && call.Method != "/etcdserverpb.Watch/Watch" && !await _leader.IsKnownAsync())
@@ -212,7 +212,7 @@ internal sealed partial class Dispatcher
     }
 
     /// <summary>Times only reads and writes of keys, because other calls may wait indefinitely.</summary>
-    private void Record(EtcdCall call, StatusCode code, long began)
+    private void RecordDuration(EtcdCall call, StatusCode code, long began)
     {
         var series = call.Method switch
         {

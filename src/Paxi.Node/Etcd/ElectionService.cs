@@ -35,7 +35,7 @@ internal sealed class ElectionService(Backend backend, LockService locks) : Elec
     public override async Task<HeaderResponse> Proclaim(ProclaimRequest request, ServerCallContext context)
     {
         // A full store still accepts writes to lock keys, which it recognizes only if the put names the lease.
-        var result = await AsLeaderAsync(
+        var result = await WriteIfLeaderAsync(
             request.Leader,
             key => LockWrites.IsNamedAfter(request.Leader.Key.Span, request.Leader.Lease)
                 ? new Put(key, Requests.Value(request.Value)) { Lease = request.Leader.Lease }
@@ -45,7 +45,8 @@ internal sealed class ElectionService(Backend backend, LockService locks) : Elec
     }
 
     public override async Task<HeaderResponse> Resign(ResignRequest request, ServerCallContext context) =>
-        backend.HeaderAlone((await AsLeaderAsync(request.Leader, static key => new DeleteRange(KeyRange.Of(key)), context)).Revision);
+        backend.HeaderAlone((await WriteIfLeaderAsync(
+            request.Leader, static key => new DeleteRange(KeyRange.Of(key)), context)).Revision);
 
     public override async Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context)
     {
@@ -102,7 +103,8 @@ internal sealed class ElectionService(Backend backend, LockService locks) : Elec
                 + $"{backend.Memory.Heap.Of(MaxHeldBytes) >> 20} MiB; "
                 + $"retry later, or use values of less than {EtcdMethod.SmallRequestBytes >> 10} KiB");
 
-    private Task<ConditionalResult> AsLeaderAsync(LeaderKey? leader, Func<string, StoreOperation> operation, ServerCallContext call)
+    private Task<ConditionalResult> WriteIfLeaderAsync(
+        LeaderKey? leader, Func<string, StoreOperation> operation, ServerCallContext call)
     {
         locks.RefuseKeyLogs();
         var key = Requests.Key(leader?.Key ?? throw Errors.Of(StatusCode.Unknown, "\"leader\" field must be provided"));

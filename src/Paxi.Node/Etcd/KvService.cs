@@ -31,12 +31,12 @@ internal sealed class KvService(Backend backend) : KV.KVBase
         }
 
         var first = (ScanResult)await ExecuteAsync(scan, context);
-        var entering = ScanPages.IsCut(scan, first)
+        var reserving = ScanPages.IsCut(scan, first)
             ? backend.Large.EnterAsync(context, context.CancellationToken)
             : null;
-        var mustWait = entering is { IsCompleted: false };
-        using var place = entering is null ? null : await entering;
-        place?.ShrinkTo(0);
+        var mustWait = reserving is { IsCompleted: false };
+        using var reservation = reserving is null ? null : await reserving;
+        reservation?.ShrinkTo(0);
 
         // The revision of the first page may have been compacted during the wait.
         first = mustWait ? (ScanResult)await ExecuteAsync(scan, context) : first;
@@ -49,7 +49,7 @@ internal sealed class KvService(Backend backend) : KV.KVBase
                 ? new RangeResponse { Kvs = { page.Entries.Select(Responses.Of) } }
                 : Responses.Of(page with { Count = first.Count }, backend.Header(first.Revision));
             await responseStream.WriteAsync(new() { RangeResponse = part }, context.CancellationToken);
-            place?.Renew();
+            reservation?.Renew();
         }
     }
 
@@ -99,25 +99,25 @@ internal sealed class KvService(Backend backend) : KV.KVBase
 
     private async ValueTask<StoreResult> ExecuteAsync(StoreOperation operation, ServerCallContext call)
     {
-        var plain = _hasNoOrder ? SingleKeys.Command(operation, backend.KnowsPrevious) : null;
-        if (plain is null && backend.HasKeyLogs)
+        var keyCommand = _hasNoOrder ? SingleKeys.Command(operation, backend.KnowsPrevious) : null;
+        if (keyCommand is null && backend.HasKeyLogs)
         {
             throw SingleKeys.NotOffered(backend.Protocol);
         }
 
         var reply = await (operation switch
         {
-            _ when plain is not null => backend.SendLastAsync(plain, call),
+            _ when keyCommand is not null => backend.SendLastAsync(keyCommand, call),
             _ when SerializableReads.Serves(backend, operation) =>
                 SerializableReads.SendAsync(backend, operation, call),
             Scan scan when _localRanges.Serves(scan) => _localRanges.SendAsync(scan, call),
             _ => backend.SendLastAsync(operation, call),
         });
-        if (plain is null && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
+        if (keyCommand is null && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
         {
             _hasNoOrder = true;
-            plain = SingleKeys.Command(operation, backend.KnowsPrevious);
-            reply = plain is null ? reply : await backend.SendAsync(plain, call);
+            keyCommand = SingleKeys.Command(operation, backend.KnowsPrevious);
+            reply = keyCommand is null ? reply : await backend.SendAsync(keyCommand, call);
         }
 
         if (_ranges.IsResultTooLarge(reply))
@@ -126,6 +126,6 @@ internal sealed class KvService(Backend backend) : KV.KVBase
         }
 
         backend.Done(reply, isRepeatable: operation is Scan);
-        return plain is null ? reply.Store! : SingleKeys.Result(operation, plain.Key, reply);
+        return keyCommand is null ? reply.Store! : SingleKeys.Result(operation, keyCommand.Key, reply);
     }
 }

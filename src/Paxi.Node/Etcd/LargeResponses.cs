@@ -23,7 +23,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
     private const long MaxMessageBytes = 2000L << 20;
 
     private const int UnitBytes = 1 << 20;
-    private const int UnitsAtEntry = (int)(MaxBytes / UnitBytes);
+    private const int InitialUnits = (int)(MaxBytes / UnitBytes);
 
     /// <summary>The units for the first and the current page, which a call holds besides its response.</summary>
     private const int UnitsOfPages = 6;
@@ -34,11 +34,12 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
     /// <summary>After this time the call is reset, so that a client that does not read cannot block others.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
 
+    // These bounded channels are semaphores: a write acquires a permit, and a read releases one.
     private readonly Channel<bool> _units =
-        Channel.CreateBounded<bool>(Math.Max(totalBytes / UnitBytes, 2 * UnitsAtEntry));
+        Channel.CreateBounded<bool>(Math.Max(totalBytes / UnitBytes, 2 * InitialUnits));
 
-    private readonly Channel<bool> _entering = Channel.CreateBounded<bool>(1);
-    private readonly Channel<bool> _largest = Channel.CreateBounded<bool>(1);
+    private readonly Channel<bool> _reserveLock = Channel.CreateBounded<bool>(1);
+    private readonly Channel<bool> _oversizeLock = Channel.CreateBounded<bool>(1);
 
     /// <summary>The size of the largest response. It is held twice: as entries and in its encoded form.</summary>
     /// <param name="memoryBytes">The heap that the replica may use.</param>
@@ -47,20 +48,21 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
     /// <summary>Aborts a call whose client does not read. Clients resume their watches afterwards.</summary>
     public static void Reset(ServerCallContext call) => EtcdCall.Of(call).Abort();
 
+    /// <summary>Waits until <see cref="MaxBytes"/> are free, and reserves them for the response of this call.</summary>
     /// <returns>The reservation. Dispose of it once, before the call ends.</returns>
     public async Task<Reservation> EnterAsync(ServerCallContext call, CancellationToken cancellation)
     {
         // One call at a time collects units, or several could each hold a part and wait for the rest.
-        await _entering.Writer.WriteAsync(true, cancellation);
+        await _reserveLock.Writer.WriteAsync(true, cancellation);
         var taken = 0;
         try
         {
-            for (; taken < UnitsAtEntry; taken++)
+            for (; taken < InitialUnits; taken++)
             {
                 await _units.Writer.WriteAsync(true, cancellation);
             }
 
-            return new Reservation(_units.Reader, _largest, call);
+            return new Reservation(_units.Reader, _oversizeLock, call);
         }
         catch (OperationCanceledException)
         {
@@ -69,7 +71,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
         }
         finally
         {
-            _entering.Reader.TryRead(out _);
+            _reserveLock.Reader.TryRead(out _);
         }
     }
 
@@ -85,30 +87,30 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
     {
         private readonly Lock _gate = new();
         private readonly ChannelReader<bool> _units;
-        private readonly Channel<bool> _largest;
+        private readonly Channel<bool> _oversizeLock;
         private readonly CancellationTokenSource _timeout = new(ResponseTimeout);
         private readonly CancellationTokenRegistration _reset;
-        private int _held = UnitsAtEntry;
-        private bool _isLargest;
+        private int _heldUnits = InitialUnits;
+        private bool _holdsOversizeLock;
         private bool _isDisposed;
 
-        public Reservation(ChannelReader<bool> units, Channel<bool> largest, ServerCallContext call) =>
-            (_units, _largest, _reset) = (units, largest, _timeout.Token.Register(() => Reset(call)));
+        public Reservation(ChannelReader<bool> units, Channel<bool> oversizeLock, ServerCallContext call) =>
+            (_units, _oversizeLock, _reset) = (units, oversizeLock, _timeout.Token.Register(() => Reset(call)));
 
         /// <summary>The response has grown to this size. Above <see cref="MaxBytes"/> it waits for its turn.</summary>
         /// <exception cref="OperationCanceledException">The call has ended.</exception>
         public async ValueTask GrowAsync(long bytes, CancellationToken cancellation)
         {
-            if (bytes > MaxBytes && !_isLargest)
+            if (bytes > MaxBytes && !_holdsOversizeLock)
             {
                 ResetAfter(Timeout.InfiniteTimeSpan);
-                await _largest.Writer.WriteAsync(true, cancellation);
+                await _oversizeLock.Writer.WriteAsync(true, cancellation);
                 lock (_gate)
                 {
-                    _isLargest = true;
+                    _holdsOversizeLock = true;
                     if (_isDisposed)
                     {
-                        _largest.Reader.TryRead(out _);
+                        _oversizeLock.Reader.TryRead(out _);
                     }
                 }
             }
@@ -121,7 +123,7 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
         {
             lock (_gate)
             {
-                Keep((int)Math.Min(_held, (bytes / UnitBytes) + UnitsOfPages));
+                ReleaseAllBut((int)Math.Min(_heldUnits, (bytes / UnitBytes) + UnitsOfPages));
             }
         }
 
@@ -135,18 +137,18 @@ internal sealed class LargeResponses(int totalBytes = LargeResponses.FullBytes)
             {
                 _isDisposed = true;
                 _timeout.Dispose();
-                Keep(0);
-                if (_isLargest)
+                ReleaseAllBut(0);
+                if (_holdsOversizeLock)
                 {
-                    _largest.Reader.TryRead(out _);
+                    _oversizeLock.Reader.TryRead(out _);
                 }
             }
         }
 
-        private void Keep(int units)
+        private void ReleaseAllBut(int units)
         {
-            Release(_units, _held - units);
-            _held = units;
+            Release(_units, _heldUnits - units);
+            _heldUnits = units;
         }
 
         /// <summary>A call that was aborted disposes of its reservation while its method may still run.</summary>

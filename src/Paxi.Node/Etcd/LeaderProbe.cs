@@ -12,13 +12,13 @@ internal sealed class LeaderProbe(ReplicaAccess access)
     private const int MaxMisses = 3;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Age = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxCacheAge = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
     private Task<bool>? _probe;
-    private long _probed;
-    private volatile bool _hasKnownOne;
+    private long _probedAt;
+    private volatile bool _hasKnownLeader;
 
     public static bool IsRequired(EtcdCall call) => call.RequiresLeader;
 
@@ -27,10 +27,10 @@ internal sealed class LeaderProbe(ReplicaAccess access)
     {
         while (!stopping.IsCancellationRequested && !await IsReadyAsync())
         {
-            await Task.Delay(Age, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(MaxCacheAge, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        _hasKnownOne = true;
+        _hasKnownLeader = true;
     }
 
     /// <summary>
@@ -39,16 +39,16 @@ internal sealed class LeaderProbe(ReplicaAccess access)
     /// </summary>
     public Task<bool> IsKnownAsync()
     {
-        if (!_hasKnownOne)
+        if (!_hasKnownLeader)
         {
             return Task.FromResult(true);
         }
 
         lock (_gate)
         {
-            if (_probe is null || (_probe.IsCompleted && Stopwatch.GetElapsedTime(_probed) > Age))
+            if (_probe is null || (_probe.IsCompleted && Stopwatch.GetElapsedTime(_probedAt) > MaxCacheAge))
             {
-                (_probe, _probed) = (IsReadyAsync(), Stopwatch.GetTimestamp());
+                (_probe, _probedAt) = (IsReadyAsync(), Stopwatch.GetTimestamp());
             }
 
             return _probe;

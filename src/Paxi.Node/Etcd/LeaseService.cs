@@ -55,7 +55,7 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
             using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var unanswered = Channel.CreateBounded<Renewal>(
                 new BoundedChannelOptions(MaxUnanswered) { SingleReader = true, SingleWriter = true });
-            var reading = ReadAsync(requestStream, RenewalsOf(context), unanswered.Writer, end.Token);
+            var reading = ReadKeepAlivesAsync(requestStream, RenewalsOf(context), unanswered.Writer, end.Token);
             try
             {
                 await AnswerAsync(unanswered.Reader, responseStream, cancellation);
@@ -129,7 +129,7 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
         : new Renewals(ids => backend.SendAsync(new RenewLeases(ids), call));
 
     /// <summary>Reads the requests. The channel reports their end or an error after the last one.</summary>
-    private static async Task ReadAsync(
+    private static async Task ReadKeepAlivesAsync(
         IAsyncStreamReader<LeaseRequest> requests, Renewals renewals, ChannelWriter<Renewal> unanswered,
         CancellationToken cancellation)
     {

@@ -6,8 +6,9 @@ using Paxi.Actors.Store;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// Reads a large linearizable range from this node's replica, so that the leader sends only a revision. That takes a
-/// second step, so a range that is new or was small last time is read in the usual way. Thread-safe.
+/// Reads a large linearizable range from this node's replica, so that its entries need not come from the leader. A
+/// small linearizable read gets the current revision, and the range is then read locally at that revision. That takes
+/// two steps, so a range that is new or was small last time is read in the usual way. Thread-safe.
 /// </summary>
 internal sealed class LocalRanges(Backend backend)
 {
@@ -23,14 +24,14 @@ internal sealed class LocalRanges(Backend backend)
     {
         var hash = HashOf(scan);
         var slot = (uint)hash % _recent.Length;
-        var known = _recent[slot];
-        if (known.Hash != hash)
+        var remembered = _recent[slot];
+        if (remembered.Hash != hash)
         {
             // In a burst, the same range is requested many times before its first result arrives.
             _recent[slot] = (hash, MayBeLarge: true);
         }
 
-        var reply = known.Hash == hash && known.MayBeLarge
+        var reply = remembered.Hash == hash && remembered.MayBeLarge
             ? await ReadLocallyAsync(scan, call)
             : await backend.SendLastAsync(scan, call);
         if (reply.Store is ScanResult page)

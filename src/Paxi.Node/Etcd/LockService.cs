@@ -10,14 +10,14 @@ namespace Paxi.Node.Etcd;
 internal sealed class LockService(Backend backend) : Messages.Locks.Lock.LockBase
 {
     /// <summary>The time to live of the lease for a caller that names none, as in etcd. It is not renewed.</summary>
-    private static readonly TimeSpan OwnLease = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan DefaultLeaseTime = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan RevokeTimeout = TimeSpan.FromSeconds(1);
 
     public override async Task<LockResponse> Lock(LockRequest request, ServerCallContext context)
     {
-        var first = await WaitAsync(Requests.Key(request.Name), request.Lease, default, context);
-        return new LockResponse { Header = backend.Header(first.Revision), Key = Responses.Bytes(first.Own.Key) };
+        var position = await WaitAsync(Requests.Key(request.Name), request.Lease, default, context);
+        return new LockResponse { Header = backend.Header(position.Revision), Key = Responses.Bytes(position.Own.Key) };
     }
 
     public override async Task<HeaderResponse> Unlock(UnlockRequest request, ServerCallContext context)
@@ -50,16 +50,16 @@ internal sealed class LockService(Backend backend) : Messages.Locks.Lock.LockBas
             return await QueueAsync(name, lease, value, call);
         }
 
-        var grant = new GrantLease(OwnLease) { Id = LeaseManager.NewLockId() };
-        var own = (await backend.WriteAsync<LeaseResult>(grant, call)).Id;
+        var grant = new GrantLease(DefaultLeaseTime) { Id = LeaseManager.NewLockId() };
+        var grantedLease = (await backend.WriteAsync<LeaseResult>(grant, call)).Id;
         try
         {
-            return await QueueAsync(name, own, value, call);
+            return await QueueAsync(name, grantedLease, value, call);
         }
         catch (RpcException fault)
         {
             // A retry gets another lease, and would wait behind a key of this one.
-            var revoked = await backend.SendAsync(new RevokeLease(own) { Timeout = RevokeTimeout }, null);
+            var revoked = await backend.SendAsync(new RevokeLease(grantedLease) { Timeout = RevokeTimeout }, null);
             if (fault.StatusCode == StatusCode.Unavailable && revoked.Outcome != Outcome.Done)
             {
                 throw Errors.Of(revoked with { Outcome = Outcome.Unknown }, isRepeatable: false);
@@ -72,13 +72,13 @@ internal sealed class LockService(Backend backend) : Messages.Locks.Lock.LockBas
     private async Task<LockKeys.QueuePosition> QueueAsync(
         string name, long lease, ReadOnlyMemory<byte> value, ServerCallContext call)
     {
-        LockKeys.QueuePosition first = default;
+        LockKeys.QueuePosition position = default;
         var scope = EtcdCall.Of(call).Access?.WriteScope;
         await backend.HoldAsync(call, async cancellation =>
-            first = await LockQueue.AcquireAsync(backend.Client, name, lease, value, scope, cancellation));
+            position = await LockQueue.AcquireAsync(backend.Client, name, lease, value, scope, cancellation));
 
         // The new holder's serializable reads must include the writes of the previous one.
-        backend.Returned.Raise(first.Revision);
-        return first;
+        backend.Returned.Raise(position.Revision);
+        return position;
     }
 }

@@ -143,8 +143,8 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
     public override Task Snapshot(Nothing request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context) =>
         backend.HoldAsync(context, async cancellation =>
         {
-            using var place = await _snapshots.EnterAsync(context, cancellation);
-            await using var file = new SnapshotStream(responseStream, place);
+            using var reservation = await _snapshots.EnterAsync(context, cancellation);
+            await using var file = new SnapshotStream(responseStream, reservation);
             await new RevisionExport(backend.Client, backend.RangeSnapshots, file, isSealed: true)
                 .WriteAsync(new Scan(KeyRange.All) { Mode = backend.Linearizable }, cancellation);
             await file.SealAsync(cancellation);

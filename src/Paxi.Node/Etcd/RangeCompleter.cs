@@ -59,16 +59,16 @@ internal sealed class RangeCompleter(Backend backend)
     {
         try
         {
-            var place = await backend.Large.EnterAsync(call, call.CancellationToken);
-            EtcdCall.Of(call).Hold(place);
+            var reservation = await backend.Large.EnterAsync(call, call.CancellationToken);
+            EtcdCall.Of(call).Hold(reservation);
             for (var attempt = 1; ; attempt++)
             {
                 try
                 {
                     var assembler =
-                        new ResultAssembler(backend, call, place, result, hasEntries) { Mode = operation.Mode };
+                        new ResultAssembler(backend, call, reservation, result, hasEntries) { Mode = operation.Mode };
                     var complete = await assembler.CompleteAsync(operation, result);
-                    place.ShrinkTo(assembler.Bytes);
+                    reservation.ShrinkTo(assembler.Bytes);
                     return complete;
                 }
                 catch (RpcException fault) when (fault.Status.Detail == Errors.Compacted.Status.Detail

@@ -14,38 +14,38 @@ internal sealed class Renewals(Func<IReadOnlyList<long>, Task<Reply>> send)
     private const int MaxInFlight = 2;
 
     private readonly Lock _gate = new();
-    private Batch? _open;
-    private int _underWay;
+    private Batch? _unsentBatch;
+    private int _inFlight;
 
     /// <summary>Joins only an unsent batch, so the lease lasts at least as long as its client assumes.</summary>
     public Renewal Add(long id)
     {
         Renewal renewal;
-        Batch? due;
+        Batch? toSend;
         lock (_gate)
         {
-            _open ??= new Batch();
-            renewal = new Renewal(id, _open.Reply.Task, _open.Ids.Count);
-            _open.Ids.Add(id);
-            due = TakeDue();
+            _unsentBatch ??= new Batch();
+            renewal = new Renewal(id, _unsentBatch.Reply.Task, _unsentBatch.Ids.Count);
+            _unsentBatch.Ids.Add(id);
+            toSend = TakeBatchToSend();
         }
 
-        if (due is not null)
+        if (toSend is not null)
         {
-            _ = SendAsync(due);
+            _ = SendAsync(toSend);
         }
 
         return renewal;
     }
 
-    private Batch? TakeDue()
+    private Batch? TakeBatchToSend()
     {
-        if (_open is not { } batch || (_underWay >= MaxInFlight && batch.Ids.Count < RenewLeases.MaxIds))
+        if (_unsentBatch is not { } batch || (_inFlight >= MaxInFlight && batch.Ids.Count < RenewLeases.MaxIds))
         {
             return null;
         }
 
-        (_open, _underWay) = (null, _underWay + 1);
+        (_unsentBatch, _inFlight) = (null, _inFlight + 1);
         return batch;
     }
 
@@ -56,8 +56,8 @@ internal sealed class Renewals(Func<IReadOnlyList<long>, Task<Reply>> send)
             batch.Reply.SetResult(await send(batch.Ids));
             lock (_gate)
             {
-                _underWay--;
-                batch = TakeDue();
+                _inFlight--;
+                batch = TakeBatchToSend();
             }
         }
     }

@@ -31,8 +31,8 @@ internal static class Responses
     public static TxnResponse Of(ConditionalResult result, Header header)
     {
         // Operations before the first write report the previous revision, and the others report the transaction's.
-        var seen = HasWritten(result) ? Math.Max(0, result.Revision - 1) : result.Revision;
-        return Of(result, header, ref seen);
+        var revisionSoFar = HasWritten(result) ? Math.Max(0, result.Revision - 1) : result.Revision;
+        return Of(result, header, ref revisionSoFar);
     }
 
     public static WatchEvent Of(KeyChange change) => new()
@@ -49,19 +49,19 @@ internal static class Responses
     public static bool HasWritten(StoreResult result) =>
         result is ConditionalResult nested ? nested.Results.Any(HasWritten) : result is PutResult or DeleteResult { Deleted: > 0 };
 
-    private static TxnResponse Of(ConditionalResult result, Header header, ref long seen)
+    private static TxnResponse Of(ConditionalResult result, Header header, ref long revisionSoFar)
     {
         var response = new TxnResponse { Header = header, Succeeded = result.Succeeded };
         foreach (var part in result.Results)
         {
-            seen = part is not ConditionalResult && HasWritten(part) ? part.Revision : seen;
-            var own = new Header { Revision = seen };
+            revisionSoFar = part is not ConditionalResult && HasWritten(part) ? part.Revision : revisionSoFar;
+            var partHeader = new Header { Revision = revisionSoFar };
             response.Responses.Add(part switch
             {
-                ScanResult scan => new ResponseOp { Range = Of(scan, own) },
-                PutResult put => new ResponseOp { Put = Of(put, own) },
-                DeleteResult delete => new ResponseOp { DeleteRange = Of(delete, own) },
-                _ => new ResponseOp { Txn = Of((ConditionalResult)part, own, ref seen) },
+                ScanResult scan => new ResponseOp { Range = Of(scan, partHeader) },
+                PutResult put => new ResponseOp { Put = Of(put, partHeader) },
+                DeleteResult delete => new ResponseOp { DeleteRange = Of(delete, partHeader) },
+                _ => new ResponseOp { Txn = Of((ConditionalResult)part, partHeader, ref revisionSoFar) },
             });
         }
 

@@ -5,8 +5,9 @@ using Paxi.Actors.Store;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// Reads the entries of one command that was executed. A command changes each key at most once, so an operation saw
-/// the revision before the command, except for the keys that the operations before it wrote.
+/// Reads the entries that are missing from the result of an executed command, for <see cref="RangeCompleter"/>. They
+/// come from the history. A command changes each key at most once, so each of its operations saw the revision before
+/// the command, except for the keys that its earlier operations wrote.
 /// </summary>
 /// <param name="whole">The result of the command.</param>
 /// <param name="hasEntries">False if the command was executed without asking for any entries.</param>
@@ -16,7 +17,7 @@ internal sealed class ResultAssembler(
     private static readonly Comparer<ReadOnlyMemory<byte>> ByBytes =
         Comparer<ReadOnlyMemory<byte>>.Create(static (left, right) => left.Span.SequenceCompareTo(right.Span));
 
-    private readonly long _before = Responses.HasWritten(whole) ? whole.Revision - 1 : whole.Revision;
+    private readonly long _revisionBeforeCommand = Responses.HasWritten(whole) ? whole.Revision - 1 : whole.Revision;
 
     /// <summary>What the operations so far have put (a single key) or deleted.</summary>
     private readonly List<(KeyRange Range, bool IsPut)> _written = [];
@@ -87,26 +88,26 @@ internal sealed class ResultAssembler(
     private async Task<(List<StoreEntry> Entries, bool HasMore)> ReadAsync(Scan scan, ScanResult? first = null)
     {
         var written = _written.FindAll(write => scan.Revision == 0 && Overlap(write.Range, scan.Range));
-        var pinned = scan with { Revision = scan.Revision == 0 ? _before : scan.Revision, Mode = Mode };
+        var pinned = scan with { Revision = scan.Revision == 0 ? _revisionBeforeCommand : scan.Revision, Mode = Mode };
         if (scan.SortBy == EntryField.Key && written.Count == 0)
         {
-            return await FollowAsync(pinned, first);
+            return await ReadPagesAsync(pinned, first);
         }
 
         // Only a scan in key order can continue after a page, so the node reads the whole range and sorts it.
-        var all = pinned with
+        var fullScan = pinned with
         {
             SortBy = EntryField.Key,
             Descending = false,
             Limit = 0,
             KeysOnly = scan.KeysOnly && scan.SortBy != EntryField.Value,
         };
-        var (entries, _) = await FollowAsync(all);
+        var (entries, _) = await ReadPagesAsync(fullScan);
         entries.RemoveAll(entry => KeyEncoding.GetBytes(entry.Key) is var key
             && written.Exists(write => write.Range.Contains(key)));
         foreach (var (key, _) in written.Where(write => write.IsPut && scan.Range.Contains(write.Range.Start.Span)))
         {
-            entries.AddRange((await FollowAsync(all with { Range = key, Revision = whole.Revision })).Entries);
+            entries.AddRange((await ReadPagesAsync(fullScan with { Range = key, Revision = whole.Revision })).Entries);
         }
 
         var kept = scan.Limit == 0 ? entries.Count : (int)Math.Min(scan.Limit, entries.Count);
@@ -115,7 +116,7 @@ internal sealed class ResultAssembler(
             kept < entries.Count);
     }
 
-    private async Task<(List<StoreEntry> Entries, bool HasMore)> FollowAsync(Scan scan, ScanResult? first = null)
+    private async Task<(List<StoreEntry> Entries, bool HasMore)> ReadPagesAsync(Scan scan, ScanResult? first = null)
     {
         var (entries, hasMore) = (new List<StoreEntry>(), false);
         first ??= await ScanPages.ReadPageAsync(backend, scan, call);

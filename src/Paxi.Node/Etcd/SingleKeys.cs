@@ -47,14 +47,14 @@ internal static class SingleKeys
     /// <summary>The result with revision 0 and version 1 throughout, as <see cref="Result"/> reports them.</summary>
     public static StoreResult WithoutRevisions(StoreResult result) => result switch
     {
-        ScanResult scan => new ScanResult([.. scan.Entries.Select(Plain)], scan.Count, scan.HasMore),
-        PutResult put => new PutResult(put.Previous is null ? null : Plain(put.Previous)),
-        DeleteResult delete => new DeleteResult(delete.Deleted, [.. delete.Previous.Select(Plain)]),
+        ScanResult scan => new ScanResult([.. scan.Entries.Select(EntryWithoutRevisions)], scan.Count, scan.HasMore),
+        PutResult put => new PutResult(put.Previous is null ? null : EntryWithoutRevisions(put.Previous)),
+        DeleteResult delete => new DeleteResult(delete.Deleted, [.. delete.Previous.Select(EntryWithoutRevisions)]),
         ConditionalResult parts => new ConditionalResult(parts.Succeeded, [.. parts.Results.Select(WithoutRevisions)]),
         _ => result with { Revision = 0 },
     };
 
-    private static StoreEntry Plain(StoreEntry entry) => new(entry.Key, entry.Value, 0, 0, 1, 0);
+    private static StoreEntry EntryWithoutRevisions(StoreEntry entry) => new(entry.Key, entry.Value, 0, 0, 1, 0);
 
     private static string? Key(KeyRange range) =>
         range.IsSingle && Utf8.IsValid(range.Start.Span) ? Encoding.UTF8.GetString(range.Start.Span) : null;

@@ -36,7 +36,7 @@ internal sealed class WatchStream(
     private long _nextId;
 
     /// <summary>The highest revision that has been sent in a response.</summary>
-    private long _revision;
+    private long _highestSentRevision;
 
     public WatchStreamBudget Room { get; } = new(service.Room);
 
@@ -75,7 +75,7 @@ internal sealed class WatchStream(
         await _writing.WaitAsync(_end.Token);
         try
         {
-            _revision = Math.Max(_revision, parts[0].Header.Revision);
+            _highestSentRevision = Math.Max(_highestSentRevision, parts[0].Header.Revision);
             foreach (var part in parts)
             {
                 await SendAsync(part);
@@ -118,10 +118,10 @@ internal sealed class WatchStream(
     private async Task CreateAsync(WatchCreateRequest request)
     {
         var range = Requests.Range(request.Key.IsEmpty ? FirstKey : request.Key, request.RangeEnd);
-        var (now, isLocal) = request.StartRevision == 0
+        var (revision, isLocal) = request.StartRevision == 0
             ? (await _revisions.ReadLinearizableAsync(_end.Token), false)
             : await _revisions.ReadAsync(_end.Token);
-        var response = new WatchResponse { Header = backend.Header(now), Created = true };
+        var response = new WatchResponse { Header = backend.Header(revision), Created = true };
         var refusal = service.WhyDenied(range, call) is { } denied ? denied
             : request.StartRevision < 0 ? Errors.Compacted.Status.Detail
             : request.RangeEnd.Span is not ([] or [0])
@@ -138,7 +138,7 @@ internal sealed class WatchStream(
         }
 
         response.WatchId = request.WatchId != 0 ? request.WatchId : NextId();
-        var from = request.StartRevision > 0 ? request.StartRevision : now + 1;
+        var from = request.StartRevision > 0 ? request.StartRevision : revision + 1;
         var watcher = new Watcher(backend, this, request, response.WatchId, from, _end.Token)
         {
             BeginsLocally = isLocal,
@@ -194,8 +194,8 @@ internal sealed class WatchStream(
         {
             found.Watcher.Cancel();
             await found.Running;
-            var now = Math.Max((await _revisions.ReadAsync(_end.Token)).Revision, _revision);
-            await WriteAsync(new WatchResponse { Header = backend.Header(now), WatchId = id, Canceled = true });
+            var revision = Math.Max((await _revisions.ReadAsync(_end.Token)).Revision, _highestSentRevision);
+            await WriteAsync(new WatchResponse { Header = backend.Header(revision), WatchId = id, Canceled = true });
         }
     }
 
@@ -205,20 +205,20 @@ internal sealed class WatchStream(
     /// </summary>
     private async Task SendProgressAsync()
     {
-        var (now, _) = await _revisions.ReadAsync(_end.Token);
+        var (revision, _) = await _revisions.ReadAsync(_end.Token);
         await _writing.WaitAsync(_end.Token);
         try
         {
-            now = Math.Max(now, _revision);
-            if (_watchers.Values.All(found => found.Watcher.IsAt(now)))
+            revision = Math.Max(revision, _highestSentRevision);
+            if (_watchers.Values.All(found => found.Watcher.IsAt(revision)))
             {
-                await SendAsync(new WatchResponse { Header = backend.Header(now), WatchId = NoId });
+                await SendAsync(new WatchResponse { Header = backend.Header(revision), WatchId = NoId });
                 return;
             }
 
             foreach (var (watcher, _) in _watchers.Values)
             {
-                watcher.RequestProgress(now);
+                watcher.RequestProgress(revision);
             }
         }
         finally

@@ -57,6 +57,7 @@ internal sealed class WatchStreamBudget(ConcurrencyLimiter node) : IDisposable
     /// <summary>Each watcher waits once at most, which bounds the queue.</summary>
     private static ConcurrencyLimiter Limiter(int units) => new(new() { PermitLimit = units, QueueLimit = int.MaxValue });
 
+    /// <summary>Memory that is reserved in both the stream's share and the node's budget, until disposed.</summary>
     public sealed class Taken(long bytes, RateLimitLease own, RateLimitLease common) : IDisposable
     {
         public long Bytes => bytes;

@@ -13,13 +13,13 @@ namespace Paxi.Node.Etcd;
 internal sealed class Watcher(
     Backend backend, WatchStream stream, WatchCreateRequest request, long id, long from, CancellationToken end)
 {
-    /// <summary>The size at which responses are fragmented, as in etcd.</summary>
+    /// <summary>The size at which responses are fragmented: 1.5 MiB, as in etcd.</summary>
     private const int FragmentBytes = 3 << 19;
 
     /// <summary>The size of the largest batch that the store returns.</summary>
     private const int PageBytes = 2 << 20;
 
-    private const int BytesOfChange = 256;
+    private const int OverheadPerChange = 256;
 
     /// <summary>If requested, a progress notification follows the first batch after this much idle time.</summary>
     private static readonly TimeSpan ProgressAfter = TimeSpan.FromSeconds(4.5);
@@ -32,14 +32,15 @@ internal sealed class Watcher(
     private readonly TaskCompletionSource _cancelled = new();
     private readonly WatchProgress _progress = new();
     private long _sentRevision = from - 1;
-    private long _owed = long.MaxValue;
+    /// <summary>The revision at which a progress notification is due; the maximum if none was requested.</summary>
+    private long _requestedProgressRevision = long.MaxValue;
     private long _respondedAt = Stopwatch.GetTimestamp();
 
     /// <summary>The memory reserved while assembling a revision that is larger than a page.</summary>
-    private LargeResponses.Reservation? _place;
+    private LargeResponses.Reservation? _largeReservation;
 
     /// <summary>The memory reserved for any other batch until it is sent, or for one that is read again.</summary>
-    private WatchStreamBudget.Taken? _room;
+    private WatchStreamBudget.Taken? _batchReservation;
 
     public long Id => id;
 
@@ -53,7 +54,7 @@ internal sealed class Watcher(
     public void RequestProgress(long revision)
     {
         revision = Math.Max(revision, from - 1);
-        Interlocked.CompareExchange(ref _owed, revision, long.MaxValue);
+        Interlocked.CompareExchange(ref _requestedProgressRevision, revision, long.MaxValue);
         _progress.Ask(revision);
     }
 
@@ -62,13 +63,13 @@ internal sealed class Watcher(
     /// <summary>Sends events until the watcher is cancelled, or has reported that it cannot continue.</summary>
     public async Task RunAsync(KeyRange range)
     {
-        using var own = CancellationTokenSource.CreateLinkedTokenSource(end);
-        var telling = SendEventsAsync(range, own.Token);
-        await Task.WhenAny(telling, _cancelled.Task);
-        await own.CancelAsync();
+        using var stopSending = CancellationTokenSource.CreateLinkedTokenSource(end);
+        var sending = SendEventsAsync(range, stopSending.Token);
+        await Task.WhenAny(sending, _cancelled.Task);
+        await stopSending.CancelAsync();
         try
         {
-            await telling;
+            await sending;
         }
         catch (OperationCanceledException) when (_cancelled.Task.IsCompleted)
         {
@@ -76,11 +77,11 @@ internal sealed class Watcher(
         }
         catch (PaxiException fault) when (fault.Reply.Store is StoreRefusal { Fault: StoreFault.Compacted } refusal)
         {
-            await EndAsync(refusal.OldestRevision, refusal.IsReset ? $"paxi: {fault.Reply.Error}" : "");
+            await CancelAsCompactedAsync(refusal.OldestRevision, refusal.IsReset ? $"paxi: {fault.Reply.Error}" : "");
         }
         catch (RevisionTooLargeException fault)
         {
-            await EndAsync(fault.Revision + 1, fault.Message);
+            await CancelAsCompactedAsync(fault.Revision + 1, fault.Message);
         }
     }
 
@@ -91,7 +92,8 @@ internal sealed class Watcher(
         for (var at = 0; at < changes.Count; at++)
         {
             var change = changes[at];
-            bytes += BytesOfChange + (2 * change.Key.Length) + Responses.Size(change.Entry) + Responses.Size(change.Previous);
+            bytes += OverheadPerChange + (2 * change.Key.Length)
+                + Responses.Size(change.Entry) + Responses.Size(change.Previous);
         }
 
         return bytes;
@@ -104,19 +106,19 @@ internal sealed class Watcher(
             // A batch that does not fit the memory budget is dropped, and read again once memory is reserved.
             while (true)
             {
-                var lacking = await FollowAsync(range, cancellation);
-                _room = await stream.Room.TakeAsync(Math.Max(lacking, PageBytes), cancellation);
+                var neededBytes = await SendWithinBudgetAsync(range, cancellation);
+                _batchReservation = await stream.Room.TakeAsync(Math.Max(neededBytes, PageBytes), cancellation);
             }
         }
         finally
         {
-            LeaveRoom();
-            _place?.Dispose();
+            ReleaseBatchReservation();
+            _largeReservation?.Dispose();
         }
     }
 
     /// <returns>The size of the batch that did not fit the memory budget.</returns>
-    private async Task<long> FollowAsync(KeyRange range, CancellationToken cancellation)
+    private async Task<long> SendWithinBudgetAsync(KeyRange range, CancellationToken cancellation)
     {
         var options = new WatchOptions
         {
@@ -126,37 +128,37 @@ internal sealed class Watcher(
             Progress = _progress,
             BeginsLocally = BeginsLocally,
         };
-        var (response, bytes, unfinished) = (new WatchResponse(), 0L, 0L);
+        var (response, bytes, partialRevision) = (new WatchResponse(), 0L, 0L);
         await foreach (var batch in backend.Client.WatchBatchesAsync(range, options, cancellation))
         {
-            if (_place is null && SizeOf(batch.Changes) is var size && !TryHold(size))
+            if (_largeReservation is null && SizeOf(batch.Changes) is var size && !TryReserveBatch(size))
             {
                 return size;
             }
 
             if (batch.Changes is [.., var newest] && newest.Revision > batch.Revision)
             {
-                unfinished = newest.Revision;
-                _place ??= await stream.EnterLargeAsync(cancellation);
-                LeaveRoom();
+                partialRevision = newest.Revision;
+                _largeReservation ??= await stream.EnterLargeAsync(cancellation);
+                ReleaseBatchReservation();
             }
 
             bytes += AddEvents(batch.Changes, response);
-            var memory = bytes + ((long)response.Events.Count * BytesOfChange);
+            var memory = bytes + ((long)response.Events.Count * OverheadPerChange);
 
             // Clients resume after the last event's revision, so a revision is sent completely or not at all. Even one
             // with only filtered events keeps its reservation, or a later page that does not fit would restart it.
-            if (unfinished > batch.Revision)
+            if (partialRevision > batch.Revision)
             {
                 if (bytes > LargeResponses.MaxBytes || memory > backend.MaxResponseBytes)
                 {
-                    throw new RevisionTooLargeException(unfinished);
+                    throw new RevisionTooLargeException(partialRevision);
                 }
 
                 // The many small events of a bulk delete take far more memory than their keys.
                 if (memory > LargeResponses.MaxBytes)
                 {
-                    await _place!.GrowAsync(memory, cancellation);
+                    await _largeReservation!.GrowAsync(memory, cancellation);
                 }
 
                 continue;
@@ -164,18 +166,18 @@ internal sealed class Watcher(
 
             if (response.Events.Count > 0)
             {
-                _place?.ShrinkTo(memory);
+                _largeReservation?.ShrinkTo(memory);
                 (response.Header, response.WatchId) = (backend.Header(batch.Revision), id);
                 await stream.WriteAsync(request.Fragment && bytes > FragmentBytes ? Fragments(response) : [response]);
                 (response, bytes, _respondedAt) = (new WatchResponse(), 0, Stopwatch.GetTimestamp());
             }
 
-            _place?.Dispose();
-            _place = null;
+            _largeReservation?.Dispose();
+            _largeReservation = null;
             await AdvanceAsync(batch.Revision);
             if (batch.Changes.Count > 0)
             {
-                LeaveRoom();
+                ReleaseBatchReservation();
             }
         }
 
@@ -198,25 +200,25 @@ internal sealed class Watcher(
         return bytes;
     }
 
-    private bool TryHold(long bytes)
+    private bool TryReserveBatch(long bytes)
     {
-        if (!WatchStreamBudget.IsCounted(bytes) || bytes <= _room?.Bytes)
+        if (!WatchStreamBudget.IsCounted(bytes) || bytes <= _batchReservation?.Bytes)
         {
             return true;
         }
 
-        LeaveRoom();
-        return (_room = stream.Room.TryTake(bytes)) is not null;
+        ReleaseBatchReservation();
+        return (_batchReservation = stream.Room.TryTake(bytes)) is not null;
     }
 
-    private void LeaveRoom()
+    private void ReleaseBatchReservation()
     {
-        _room?.Dispose();
-        _room = null;
+        _batchReservation?.Dispose();
+        _batchReservation = null;
     }
 
     /// <summary>Cancels the watch as compacted, which makes clients reload their range.</summary>
-    private ValueTask EndAsync(long oldest, string reason = "") => stream.WriteAsync(new WatchResponse
+    private ValueTask CancelAsCompactedAsync(long oldest, string reason = "") => stream.WriteAsync(new WatchResponse
     {
         // A client that resumed from a revision here would miss the compacted events.
         Header = backend.Header(0),
@@ -235,14 +237,14 @@ internal sealed class Watcher(
 
         Volatile.Write(ref _sentRevision, revision);
         var isDue = request.ProgressNotify && Stopwatch.GetElapsedTime(_respondedAt) >= ProgressAfter;
-        if (!isDue && revision < Volatile.Read(ref _owed))
+        if (!isDue && revision < Volatile.Read(ref _requestedProgressRevision))
         {
             return default;
         }
 
-        if (revision >= Volatile.Read(ref _owed))
+        if (revision >= Volatile.Read(ref _requestedProgressRevision))
         {
-            Volatile.Write(ref _owed, long.MaxValue);
+            Volatile.Write(ref _requestedProgressRevision, long.MaxValue);
         }
 
         _respondedAt = Stopwatch.GetTimestamp();

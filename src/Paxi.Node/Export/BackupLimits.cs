@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Paxi.Node.Export;
 
 /// <summary>
-/// The limits that commands have set in a cluster, and that no configuration file therefore has. Sizes are in bytes,
-/// and null means not set or not known. They are a field of a backup's last line.
+/// The quota and retention of a cluster, as a field of a backup's last line. They are set by commands, so no
+/// configuration file has them. Sizes are in bytes, and null means not set or not known.
 /// </summary>
 internal sealed record BackupLimits(long? Quota, long? HistoryBytes, long? MaxVersions, long? MaxOldVersionBytes)
 {

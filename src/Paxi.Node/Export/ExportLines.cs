@@ -15,7 +15,7 @@ internal sealed class ExportLines(Stream source) : IDisposable
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private byte[] _buffer = new byte[64 << 10];
     private Memory<byte> _unread;
-    private long _hashed;
+    private long _hashedBytes;
     private byte _lineEnd = (byte)'\n';
 
     /// <summary>The number of the last line that was read, from 1.</summary>
@@ -31,13 +31,13 @@ internal sealed class ExportLines(Stream source) : IDisposable
     {
         if (Number == 0)
         {
-            Begin();
+            InspectStart();
         }
 
         while (true)
         {
             int end;
-            while ((end = _unread.Span.IndexOf(_lineEnd)) < 0 && Fill())
+            while ((end = _unread.Span.IndexOf(_lineEnd)) < 0 && ReadMore())
             {
                 // Reads until the line is complete or the file ends.
             }
@@ -47,7 +47,7 @@ internal sealed class ExportLines(Stream source) : IDisposable
                 return default;
             }
 
-            var line = Take(end < 0 ? _unread.Length : end + 1);
+            var line = Consume(end < 0 ? _unread.Length : end + 1);
             (Number, IsUnterminated) = (Number + 1, end < 0);
             if (line.Span.ContainsAnyExcept(Blanks))
             {
@@ -60,17 +60,17 @@ internal sealed class ExportLines(Stream source) : IDisposable
     /// <returns>Whether there is a checksum.</returns>
     public bool CheckRest(bool isSealed)
     {
-        const int longestSeal = Block + SHA256.HashSizeInBytes;
-        while (_unread.Length <= longestSeal && Fill())
+        const int maxTrailerBytes = Block + SHA256.HashSizeInBytes;
+        while (_unread.Length <= maxTrailerBytes && ReadMore())
         {
             // Reads until the file ends, or the rest is too long to be padding and a checksum.
         }
 
         var padding = _unread.Length - SHA256.HashSizeInBytes;
-        if (padding is >= 0 and <= Block && (_hashed + padding) % Block == 0
+        if (padding is >= 0 and <= Block && (_hashedBytes + padding) % Block == 0
             && (isSealed || _unread.Span.ContainsAnyExcept(Blanks)))
         {
-            Take(padding);
+            Consume(padding);
             return _unread.Span.SequenceEqual(_hash.GetHashAndReset())
                 ? true
                 : throw new InvalidDataException("it is damaged: its SHA-256 checksum does not match");
@@ -79,7 +79,7 @@ internal sealed class ExportLines(Stream source) : IDisposable
         if (isSealed)
         {
             throw new InvalidDataException(
-                _unread.Length < ExportFile.Padding(_hashed).Length + SHA256.HashSizeInBytes
+                _unread.Length < ExportFile.Padding(_hashedBytes).Length + SHA256.HashSizeInBytes
                     ? "it is truncated: the checksum is missing after its last line"
                     : $"its checksum is not where it belongs after line {Number}; the file was edited, or something "
                         + "was appended to it");
@@ -94,9 +94,9 @@ internal sealed class ExportLines(Stream source) : IDisposable
     public void Dispose() => _hash.Dispose();
 
     /// <summary>Skips a byte-order mark, and finds out whether lines end with a carriage return alone.</summary>
-    private void Begin()
+    private void InspectStart()
     {
-        while (_unread.Length < Block && Fill())
+        while (_unread.Length < Block && ReadMore())
         {
             // Reads until the buffer holds more than a header.
         }
@@ -106,16 +106,16 @@ internal sealed class ExportLines(Stream source) : IDisposable
         _lineEnd = head.Contains((byte)'\r') && !head.Contains((byte)'\n') ? (byte)'\r' : (byte)'\n';
     }
 
-    private Memory<byte> Take(int length)
+    private Memory<byte> Consume(int length)
     {
         var taken = _unread[..length];
         _unread = _unread[length..];
         _hash.AppendData(taken.Span);
-        _hashed += length;
+        _hashedBytes += length;
         return taken;
     }
 
-    private bool Fill()
+    private bool ReadMore()
     {
         var kept = _unread.Length;
         if (kept > MaxLineBytes)

@@ -11,12 +11,12 @@ internal sealed class ExportNeeds
     public const string OffsetKey = "%offset";
 
     private const string HighestKey = "/highest";
-    private const int Digits = 19;
+    private const int JournalNumberDigits = 19;
 
     private readonly HashSet<string> _journals = new(StringComparer.Ordinal);
     private readonly HashSet<string> _unfinished = new(StringComparer.Ordinal);
     private readonly HashSet<long> _leases = [];
-    private (string First, long Count)? _large;
+    private (string First, long Count)? _oversizedKeys;
 
     public long Keys { get; private set; }
 
@@ -34,7 +34,7 @@ internal sealed class ExportNeeds
     public IReadOnlySet<string> UnfinishedJournals => _unfinished;
 
     /// <summary>Why a protocol without a total order cannot store the keys; null if it can.</summary>
-    public string? WhyTotalOrder => _large is var (first, count)
+    public string? WhyTotalOrder => _oversizedKeys is var (first, count)
         ? $"the protocol has no total order, so a key has at most {EntryLimits.Base.KeyBytes} bytes of UTF-8 and a "
             + $"value at most {EntryLimits.Base.ValueBytes} bytes. The file exceeds that at the key "
             + $"{ValueText.Show(KeyEncoding.GetBytes(first), 80)}{(count > 1 ? $" and {count - 1} more" : "")}; "
@@ -54,24 +54,25 @@ internal sealed class ExportNeeds
         Bytes += BufferWriting.SizeOfBytes(nameBytes) + BufferWriting.SizeOfBytes(entry.Value.Length);
         if (EntryLimits.NeededBy(new Set(entry.Key, entry.Value)) != EntryLimits.Base)
         {
-            _large = _large is var (first, count) ? (first, count + 1) : (entry.Key, 1);
+            _oversizedKeys = _oversizedKeys is var (first, count) ? (first, count + 1) : (entry.Key, 1);
         }
 
         if (entry.Key.EndsWith(RestoreMarker.Name, StringComparison.Ordinal))
         {
             _unfinished.Add(entry.Key[..^RestoreMarker.Name.Length]);
         }
-        else if (IsJournalNumber(entry.Value) && JournalOf(entry.Key) is { } prefix)
+        else if (IsJournalNumber(entry.Value) && JournalPrefixOf(entry.Key) is { } prefix)
         {
             _journals.Add(prefix);
         }
     }
 
+    /// <summary>Whether the value has the 19 digits in which Paxi.Persistence stores a 64-bit number.</summary>
     public static bool IsJournalNumber(ReadOnlySpan<byte> value) =>
-        value.Length == Digits && !value.ContainsAnyExceptInRange((byte)'0', (byte)'9');
+        value.Length == JournalNumberDigits && !value.ContainsAnyExceptInRange((byte)'0', (byte)'9');
 
     /// <summary>A journal keeps such numbers in <c>%offset</c> and <c>ID/highest</c> below its prefix.</summary>
-    private static string? JournalOf(string key) =>
+    private static string? JournalPrefixOf(string key) =>
         key.EndsWith(OffsetKey, StringComparison.Ordinal) ? key[..^OffsetKey.Length]
         : key.EndsWith(HighestKey, StringComparison.Ordinal)
             ? key[..(key.AsSpan()[..^HighestKey.Length].LastIndexOf('/') + 1)]

@@ -134,7 +134,7 @@ internal sealed class ExportReader(Stream source)
         : new(Number(origin, "time"), Number(origin, "revision"), Number(origin, "fence"),
             Find(origin, "placement")?.Clone(), Find(origin, "cluster") is null ? null : Text(origin, "cluster"));
 
-    /// <summary>They are only advice, so a format that this version does not know prevents no restore.</summary>
+    /// <summary>The limits are only advice, so an unknown format is ignored instead of failing a restore.</summary>
     private static BackupLimits? ReadLimits(JsonElement limits)
     {
         if (limits.ValueKind != JsonValueKind.Object || Optional("format") != BackupLimits.Format)
@@ -150,7 +150,7 @@ internal sealed class ExportReader(Stream source)
     }
 
     /// <returns>Null for the last line.</returns>
-    private ExportedKey? ReadEntry(JsonElement line, long before, long revision)
+    private ExportedKey? ReadEntry(JsonElement line, long keysRead, long revision)
     {
         if ((Find(line, "key") ?? Find(line, "key_base64")) is null && Find(line, "end") is not null)
         {
@@ -158,9 +158,9 @@ internal sealed class ExportReader(Stream source)
             _limits = Find(line, BackupLimits.Field) is { } limits ? ReadLimits(limits) : null;
             _hasWholeTransactions = Find(line, ExportFile.WholeTransactions)?.ValueKind == JsonValueKind.True;
             _isOneInstant = Find(line, ExportFile.OneInstant)?.ValueKind == JsonValueKind.True;
-            return Number(line, "count") is var count && count == before
+            return Number(line, "count") is var count && count == keysRead
                 ? null
-                : throw new FormatException($"\"count\" is {count}, but the number of keys in the file is {before}");
+                : throw new FormatException($"\"count\" is {count}, but the number of keys in the file is {keysRead}");
         }
 
         var (key, value) = (Bytes(line, "key", "key_base64"), Bytes(line, "value", "value_base64"));
@@ -182,8 +182,8 @@ internal sealed class ExportReader(Stream source)
         var id = Find(line, "lease") switch
         {
             null => 0,
-            { ValueKind: JsonValueKind.Number } number => IdOf(number),
-            _ => IdOf(Text(line, "lease")),
+            { ValueKind: JsonValueKind.Number } number => ParseLeaseId(number),
+            _ => ParseLeaseId(Text(line, "lease")),
         };
         if (id == 0)
         {
@@ -202,17 +202,17 @@ internal sealed class ExportReader(Stream source)
             : throw new FormatException($"\"ttl\" must be from 1 to {max} seconds");
     }
 
-    private static long IdOf(JsonElement number)
+    private static long ParseLeaseId(JsonElement number)
     {
         if (number.TryGetInt64(out var id))
         {
             return id;
         }
 
-        return number.TryGetDouble(out var rounded) && rounded == 0 ? 0 : HashOf(number.GetRawText());
+        return number.TryGetDouble(out var rounded) && rounded == 0 ? 0 : HashLeaseId(number.GetRawText());
     }
 
-    private static long IdOf(string text)
+    private static long ParseLeaseId(string text)
     {
         if (!text.AsSpan().ContainsAnyExcept('0'))
         {
@@ -220,11 +220,11 @@ internal sealed class ExportReader(Stream source)
         }
 
         var isHexadecimal = long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var id);
-        return isHexadecimal ? id : HashOf(text);
+        return isHexadecimal ? id : HashLeaseId(text);
     }
 
     /// <summary>An ID in another notation only has to tell the leases apart.</summary>
-    private static long HashOf(string id) =>
+    private static long HashLeaseId(string id) =>
         (BitConverter.ToInt64(SHA256.HashData(Encoding.UTF8.GetBytes(id))) & long.MaxValue) | 1;
 
     private static byte[] Bytes(JsonElement line, string textName, string base64Name)
@@ -313,7 +313,7 @@ internal sealed record ExportedKey(string Key, byte[] Value, SavedLease Lease = 
 
     public bool IsOfLock => LockWrites.IsLockKey(Key, Lease.Id);
 
-    /// <summary>Whether the user must choose its time to live. That of a lock only delays the next holder.</summary>
+    /// <summary>Whether the user must choose a TTL. Locks are exempt, as theirs only delays the next holder.</summary>
     public bool LacksTimeToLive => IsLeased && Lease.TimeToLive == TimeSpan.Zero && !IsOfLock;
 
     /// <summary>The revision of its last write, if a backup knows it. The file does not store it.</summary>

@@ -11,10 +11,11 @@ internal sealed class ExportWriter
 {
     private const int FlushBytes = 256 << 10;
 
-    private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions MinimalEscaping =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly ArrayBufferWriter<byte> _unwritten = new();
-    private readonly Stream _to;
+    private readonly Stream _destination;
     private long _count;
     private long _leased;
     private long _withoutTimeToLive;
@@ -22,8 +23,8 @@ internal sealed class ExportWriter
 
     public ExportWriter(Stream to, long revision, bool isSealed)
     {
-        (_to, Revision) = (to, revision);
-        Line(json =>
+        (_destination, Revision) = (to, revision);
+        AppendLine(json =>
         {
             json.WriteNumber("paxi_export", ExportFile.Format);
             json.WriteNumber("revision", revision);
@@ -36,7 +37,7 @@ internal sealed class ExportWriter
 
     public long Revision { get; }
 
-    /// <summary>Whether the last line says so. A revision above 0 implies it.</summary>
+    /// <summary>Whether the last line declares this guarantee. A revision above 0 implies it.</summary>
     public bool HasWholeTransactions { get; init; }
 
     /// <inheritdoc cref="HasWholeTransactions"/>
@@ -46,7 +47,7 @@ internal sealed class ExportWriter
 
     public Task AddAsync(string key, ReadOnlyMemory<byte> value, SavedLease lease, CancellationToken cancellation)
     {
-        Line(json =>
+        AppendLine(json =>
         {
             // Tools such as jq would silently replace the unpaired surrogates of a binary key.
             if (KeyEncoding.IsBinary(key))
@@ -84,7 +85,7 @@ internal sealed class ExportWriter
 
     public async Task<ExportSummary> EndAsync(BackupOrigin? origin, CancellationToken cancellation)
     {
-        Line(json =>
+        AppendLine(json =>
         {
             json.WriteBoolean("end", true);
             json.WriteNumber("count", _count);
@@ -102,7 +103,7 @@ internal sealed class ExportWriter
             Limits?.Write(json);
         });
         await WriteAsync(cancellation);
-        await _to.FlushAsync(cancellation);
+        await _destination.FlushAsync(cancellation);
         return new ExportSummary(Revision, _count, _leased)
         {
             Bytes = _bytes,
@@ -114,14 +115,14 @@ internal sealed class ExportWriter
 
     private async Task WriteAsync(CancellationToken cancellation)
     {
-        await _to.WriteAsync(_unwritten.WrittenMemory, cancellation);
+        await _destination.WriteAsync(_unwritten.WrittenMemory, cancellation);
         _bytes += _unwritten.WrittenCount;
         _unwritten.ResetWrittenCount();
     }
 
-    private void Line(Action<Utf8JsonWriter> members)
+    private void AppendLine(Action<Utf8JsonWriter> members)
     {
-        using (var json = new Utf8JsonWriter(_unwritten, Plain))
+        using (var json = new Utf8JsonWriter(_unwritten, MinimalEscaping))
         {
             json.WriteStartObject();
             members(json);

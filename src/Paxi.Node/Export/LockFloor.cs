@@ -7,7 +7,10 @@ namespace Paxi.Node.Export;
 /// <param name="SavedAt">When the records were saved, in microseconds; null if it is not known.</param>
 internal sealed record LockFloor(long Floor, long? SavedAt = null)
 {
-    /// <summary>The bound for one lock. Any user may have written a high token, so it affects only that lock.</summary>
+    /// <summary>
+    /// The bound for a lock with this saved token. A token above the floor raises only its own lock, because any user
+    /// may have written it.
+    /// </summary>
     public long Of(long fence, DateTimeOffset now) =>
         ClockFloor.Aged(fence, SavedAt, now) is var known && known > Floor ? ClockFloor.Above(known, now) : Floor;
 }

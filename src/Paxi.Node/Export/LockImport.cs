@@ -5,9 +5,10 @@ using Paxi.Actors.Store;
 namespace Paxi.Node.Export;
 
 /// <summary>
-/// Writes the keys of locks from an export or a backup, without taking a lock from its holder or lowering a fence. A
-/// record is written only where the key is absent, or holds an earlier record that is released. A held record stays
-/// held, because its holder may still be running, and the replicas expire it.
+/// Writes the keys of locks from an export or a backup, without taking a lock from its holder or lowering a fencing
+/// token. A lock's state is a <see cref="LockRecord"/> in one key. It is written only where that key is absent, or
+/// holds an earlier record that is released. A held record stays held, because its holder may still be running, and the
+/// replicas expire it.
 /// </summary>
 /// <param name="send">May repeat a command.</param>
 /// <param name="floor">Null with a total order, where such a record is ordinary data and keeps its fence.</param>
@@ -23,6 +24,7 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send, LockFloor? flo
     /// <summary>Follows the count of written keys in a summary.</summary>
     public string Summary => Skipped == 0 ? "" : $"; skipped {Skipped} of locks";
 
+    /// <summary>Whether the key belongs to a lock or an Akka lease, so that this class must write it.</summary>
     public static bool Takes(ExportedKey entry) =>
         LockWrites.IsLockKey(entry.Key, lease: 0) || LockWrites.IsAkkaLease(entry.Key);
 
@@ -44,7 +46,7 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send, LockFloor? flo
     private static bool LacksConditions(Reply reply) =>
         reply.Store is StoreRefusal { Fault: StoreFault.NoOrder or StoreFault.NotBegun };
 
-    /// <summary>A store without conditions has no fence floor, so it gets the record as it was saved.</summary>
+    /// <summary>A store without transactions has no floor for tokens, so it gets the record unchanged.</summary>
     private async Task<Reply> WriteRecordAsync(ExportedKey entry, LockRecord record)
     {
         var reply = await WriteWithConditionsAsync(entry.Key, record);

@@ -36,9 +36,9 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
         {
             await AddAsync(first, cancellation);
         }
-        else if (await CopySnapshotAsync(scan, first.Revision, cancellation) is var (rest, problem))
+        else if (await CopySnapshotAsync(scan, first.Revision, cancellation) is var (remaining, problem))
         {
-            await ScanAsync(rest, problem, cancellation);
+            await ScanAsync(remaining, problem, cancellation);
         }
 
         return await _file!.EndAsync(origin: null, cancellation);
@@ -67,9 +67,9 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
 
     /// <returns>The scan for the keys that are missing, and why they are; null if none are.</returns>
     private async Task<(Scan Missing, string Problem)?> CopySnapshotAsync(
-        Scan rest, long minRevision, CancellationToken cancellation)
+        Scan remaining, long minRevision, CancellationToken cancellation)
     {
-        await using var pages = snapshots(rest.Range, minRevision, cancellation).GetAsyncEnumerator(cancellation);
+        await using var pages = snapshots(remaining.Range, minRevision, cancellation).GetAsyncEnumerator(cancellation);
         for (var isInOrder = true; ;)
         {
             try
@@ -82,15 +82,15 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
             catch (IOException problem)
             {
                 // A scan cannot tell which keys have come out of order.
-                return isInOrder ? (rest, problem.Message) : throw Failed(
+                return isInOrder ? (remaining, problem.Message) : throw Failed(
                     $"the transfer was interrupted: {problem.Message}");
             }
 
             var page = pages.Current;
             await AddAsync(page.Revision, page.Entries, cancellation);
             isInOrder &= page.IsInOrder;
-            var range = page.Entries is [.., var last] ? rest.Range.After(last.Key) : rest.Range;
-            rest = rest with { Revision = page.Revision, Range = range };
+            var range = page.Entries is [.., var last] ? remaining.Range.After(last.Key) : remaining.Range;
+            remaining = remaining with { Revision = page.Revision, Range = range };
         }
     }
 

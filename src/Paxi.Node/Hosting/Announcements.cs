@@ -23,7 +23,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
     public void Starting(IJournalStore journalStore)
     {
         var zones = replicas.Select(replica => replica.Id.Zone).Distinct().Count();
-        var who = IsSingle
+        var subject = IsSingle
             ? $"replica {replicas[0].Id} of {deployment.Quorums.Members.Length} at {replicas[0].Remote}"
             : $"{replicas.Count} replicas in {zones} {(zones == 1 ? "zone" : "zones")}";
         var journal = _settings.Journal == JournalKind.Memory
@@ -46,7 +46,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             output.Line($"no {PaxiSettings.DefaultFile} here: using {_settings.Source}; paxi init writes a file");
         }
 
-        output.Line($"{_settings.Algorithm}, {who} ({quorums})");
+        output.Line($"{_settings.Algorithm}, {subject} ({quorums})");
         output.Line(journal);
         if (deployment.Regions is { } regions)
         {
@@ -64,6 +64,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         }
     }
 
+    /// <summary>Warns about configured Akka settings that the running actor systems do not use.</summary>
     /// <param name="effective">The configurations of the running actor systems.</param>
     public void Replaced(IEnumerable<Config> effective)
     {
@@ -101,8 +102,8 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
                 $"after {time} s there is no agreed "
                 + $"leader{(IsSingle ? ": are enough of the other replicas running?" : "")}; still trying",
         });
-        Addresses();
-        EtcdAddresses();
+        PrintRestAddresses();
+        PrintEtcdAddresses();
     }
 
     /// <summary>Reports readiness after a start that had to wait for a vote, a leader or the state.</summary>
@@ -118,7 +119,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
     public void Stopped() => output.Line("stopped");
 
-    private void Addresses()
+    private void PrintRestAddresses()
     {
         var serving = replicas.Where(static replica => replica.Rest is not null).ToList();
         if (serving.Count == 0)
@@ -141,23 +142,24 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         output.Line("try it from another terminal:");
         var curl = "curl" + (serving[0].Rest!.Scheme == Uri.UriSchemeHttps ? " --cacert AUTHORITY" : "")
             + (_settings.Access.IsOn ? $" -H \"Authorization: Bearer ${AccessRules.TokenVariable}\"" : "");
-        output.Example($"  {curl} -X PUT --data hello {Text(serving[0])}/42");
-        output.Example($"  {curl} {Text(serving[Math.Max(0, serving.Count - 2)])}/42");
+        output.Example($"  {curl} -X PUT --data hello {RestUrlOf(serving[0])}/42");
+        output.Example($"  {curl} {RestUrlOf(serving[Math.Max(0, serving.Count - 2)])}/42");
     }
 
-    private void EtcdAddresses()
+    private void PrintEtcdAddresses()
     {
-        var places = replicas.Select(static replica => replica.Etcd?.GetLeftPart(UriPartial.Authority)).OfType<string>().ToList();
-        if (places.Count == 0)
+        var urls = replicas.Select(static replica => replica.Etcd?.GetLeftPart(UriPartial.Authority))
+            .OfType<string>().ToList();
+        if (urls.Count == 0)
         {
             return;
         }
 
-        var options = (places[0].StartsWith(Uri.UriSchemeHttps, StringComparison.Ordinal) ? " --cacert AUTHORITY" : "")
+        var options = (urls[0].StartsWith(Uri.UriSchemeHttps, StringComparison.Ordinal) ? " --cacert AUTHORITY" : "")
             + (_settings.Access.IsOn ? $" --user \"NAME:${AccessRules.TokenVariable}\"" : "");
         output.Line("");
-        output.Line($"clients of etcd are served at {string.Join(",", places)}");
-        output.Example($"  etcdctl --endpoints {places[0]}{options} put 42 hello");
+        output.Line($"clients of etcd are served at {string.Join(",", urls)}");
+        output.Example($"  etcdctl --endpoints {urls[0]}{options} put 42 hello");
     }
 
     /// <summary>A row and a column for each zone.</summary>
@@ -177,24 +179,25 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
     {
         var nodes = serving.Select(static replica => replica.Id.Node).Distinct().Order().ToList();
         var zones = serving.GroupBy(static replica => replica.Id.Zone).OrderBy(static zone => zone.Key).ToList();
-        var width = serving.Max(static replica => Text(replica).Length);
+        var width = serving.Max(static replica => RestUrlOf(replica).Length);
         var margin = $"  zone {zones[^1].Key}  ".Length;
         if (margin + (nodes.Count * (width + 2)) - 2 > MaxGridWidth)
         {
-            return serving.Select(static replica => $"  {replica.Id}  {Text(replica)}");
+            return serving.Select(static replica => $"  {replica.Id}  {RestUrlOf(replica)}");
         }
 
         var heading = new string(' ', margin) + string.Join("  ", nodes.Select(node => $"node {node}".PadRight(width)));
         return zones
             .Select(zone => $"  zone {zone.Key}  ".PadRight(margin) + string.Join("  ", nodes.Select(node =>
-                (zone.FirstOrDefault(replica => replica.Id.Node == node) is { } replica ? Text(replica) : "-").PadRight(width))))
+                (zone.FirstOrDefault(replica => replica.Id.Node == node) is { } replica ? RestUrlOf(replica) : "-")
+                    .PadRight(width))))
             .Prepend(heading)
             .Select(static line => line.TrimEnd());
     }
 
     private static string Seconds(TimeSpan time) => time.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
 
-    private static string Text(ReplicaAddress replica) => replica.Rest!.GetLeftPart(UriPartial.Authority);
+    private static string RestUrlOf(ReplicaAddress replica) => replica.Rest!.GetLeftPart(UriPartial.Authority);
 
     /// <summary>Null if the quorums are those of the settings.</summary>
     private string? DescribePlacement(IJournalStore store)

@@ -24,10 +24,10 @@ internal static class CertificateWatch
             .SelectMany(static replica => new[] { replica.Remote.Host, SecureHost(replica.Rest), SecureHost(replica.Etcd) })
             .OfType<string>().Where(static host => host.Trim('[', ']') is not ("0.0.0.0" or "::")).Distinct()];
         string[] warned = [];
-        Look(null);
-        return new Timer(Look, null, Interval, Interval);
+        CheckCertificates(null);
+        return new Timer(CheckCertificates, null, Interval, Interval);
 
-        void Look(object? state)
+        void CheckCertificates(object? state)
         {
             if (tls.NewOwnWarning(hosts) is { } line)
             {

@@ -1,6 +1,9 @@
 namespace Paxi.Node.Hosting;
 
-/// <summary>One node's view of Akka.Cluster. Each node is identified by its address and its incarnation UID.</summary>
+/// <summary>
+/// One node's view of Akka.Cluster, which <see cref="FormationActor"/> exchanges to choose a member to join. Each node
+/// is identified by its address and its incarnation UID.
+/// </summary>
 /// <param name="Heard">The members that it reaches, with itself; none while it is in no cluster.</param>
 /// <param name="Uptime">How long the node has been running, in seconds.</param>
 internal sealed record ClusterPicture(string Self, string[] Heard, long Uptime)
@@ -14,7 +17,7 @@ internal sealed record ClusterPicture(string Self, string[] Heard, long Uptime)
             ? new ClusterPicture(self, heard.Split(' ', StringSplitOptions.RemoveEmptyEntries), uptime)
             : null;
 
-    /// <summary>The third line is empty, because da70e9b6 reads exactly four lines.</summary>
+    /// <summary>The third line is empty, because the previous release (da70e9b6) reads exactly four lines.</summary>
     public string ToText() => $"{Self}\n{string.Join(' ', Heard)}\n\n{UptimePrefix}{Uptime}";
 
     /// <summary>

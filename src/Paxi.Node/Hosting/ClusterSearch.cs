@@ -10,7 +10,8 @@ using Paxi.Node.HttpCommon;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// The network of a server before its replica starts. While it waits, it answers through
+/// Lets a starting server look for its cluster before its replica runs, by sending the requests of
+/// <see cref="StartPlanner"/> to other nodes. While the server waits, it answers theirs through
 /// <see cref="WaitingPorts"/>.
 /// </summary>
 /// <param name="contacts">The other seed nodes, or the addresses of <c>--join</c>.</param>
@@ -47,17 +48,19 @@ internal sealed class ClusterSearch(
     /// <exception cref="DeniedException">The replicas deny this caller.</exception>
     public async Task<SearchResult> WaitForClusterAsync(bool isFirst, CancellationToken cancellation)
     {
-        var repeats = request.Terms.HasSeedNodes;
+        var callerRetries = request.Terms.HasSeedNodes;
         try
         {
-            var timeout = isFirst && repeats ? ShortWait : LongWait;
+            var timeout = isFirst && callerRetries ? ShortWait : LongWait;
             var client = new DiscoveryClient(request.Terms.Contacts, contacts, timeout, own) { Waits = true };
             var (answer, source) = await client.AskAsync(cancellation);
             return new(answer, source);
         }
         catch (NoAnswerException silence) when (silence is not DeniedException)
         {
-            return repeats ? new(null, silence.Message) : throw new ConfigurationException(silence.Message, silence);
+            return callerRetries
+                ? new(null, silence.Message)
+                : throw new ConfigurationException(silence.Message, silence);
         }
     }
 
@@ -70,8 +73,8 @@ internal sealed class ClusterSearch(
 
         try
         {
-            var place = new Contact(Contact.RemoteScheme, node.Host, node.Port!.Value);
-            var client = new DiscoveryClient("--id", [place], claim is null ? probeTimeout : ShortWait, own)
+            var contact = new Contact(Contact.RemoteScheme, node.Host, node.Port!.Value);
+            var client = new DiscoveryClient("--id", [contact], claim is null ? probeTimeout : ShortWait, own)
             {
                 Claim = claim,
             };

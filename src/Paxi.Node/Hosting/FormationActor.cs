@@ -41,8 +41,11 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
 
     /// <summary>The voters that were heard in any round, and whose processes may still run.</summary>
     private readonly HashSet<Address> _everHeard = [];
-    private (int Rank, int Rounds) _waited;
-    private bool _hasEntry;
+    /// <summary>
+    /// This node's position among the voters that may form the cluster, or -1, and for how many rounds it has had it.
+    /// </summary>
+    private (int Rank, int Rounds) _waitToForm;
+    private bool _hasEntryActor;
 
     /// <param name="isFirstStart">Whether the node goes to the seed nodes without waiting for the first round.</param>
     /// <param name="voters">Their current addresses, in the order of their IDs.</param>
@@ -76,7 +79,7 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
         BeginRound();
         if (_isFirstStart || !OtherVoters.Any())
         {
-            StartEntry(_seeds);
+            StartEntryActorOnce(_seeds);
         }
     }
 
@@ -100,7 +103,7 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
             _everHeard.Add(node);
         }
 
-        if (!_hasEntry && OtherVoters.All(_heard.ContainsKey))
+        if (!_hasEntryActor && OtherVoters.All(_heard.ContainsKey))
         {
             EndRound();
         }
@@ -118,7 +121,7 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
     {
         if (_cluster.IsTerminated || !_cluster.State.Members.IsEmpty)
         {
-            StartEntry([]);
+            StartEntryActorOnce([]);
             return;
         }
 
@@ -130,9 +133,9 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
         silent.ForEach(voter => PortProbe.Ask(voter, Self));
         var mayForm = member is null && silent.Count == 0 && 2 * present.Count > voters.Count && _hasEpoch();
         var rank = mayForm ? present.IndexOf(self) : -1;
-        _waited = (rank, rank == _waited.Rank ? _waited.Rounds + 1 : 1);
-        StartEntry(member is null ? _seeds : []);
-        if (member is not null || (rank >= 0 && _waited.Rounds >= (rank + 1) * RoundsPerVoter))
+        _waitToForm = (rank, rank == _waitToForm.Rank ? _waitToForm.Rounds + 1 : 1);
+        StartEntryActorOnce(member is null ? _seeds : []);
+        if (member is not null || (rank >= 0 && _waitToForm.Rounds >= (rank + 1) * RoundsPerVoter))
         {
             _cluster.Join(member ?? self);
         }
@@ -141,14 +144,14 @@ internal sealed class FormationActor : ReceiveActor, IWithTimers
     }
 
     /// <param name="seeds">Empty if the node joins a voter instead.</param>
-    private void StartEntry(ImmutableArray<Address> seeds)
+    private void StartEntryActorOnce(ImmutableArray<Address> seeds)
     {
-        if (!_hasEntry)
+        if (!_hasEntryActor)
         {
-            var founds = EntryActor.Founds(_cluster.SelfAddress, seeds);
-            Context.ActorOf(EntryActor.Props(founds ? seeds : []), EntryActor.Name);
-            _cluster.JoinSeedNodes(founds ? [] : seeds);
-            _hasEntry = true;
+            var formsCluster = EntryActor.Founds(_cluster.SelfAddress, seeds);
+            Context.ActorOf(EntryActor.Props(formsCluster ? seeds : []), EntryActor.Name);
+            _cluster.JoinSeedNodes(formsCluster ? [] : seeds);
+            _hasEntryActor = true;
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class FormerMemberActor : ReceiveActor, IWithTimers
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1);
 
-    private Dictionary<UniqueAddress, int> _ticks = [];
+    private Dictionary<UniqueAddress, int> _unreachableSeconds = [];
 
     /// <param name="voters">Their current addresses.</param>
     /// <param name="status">That of this node's replica; null if it does not answer.</param>
@@ -27,11 +27,11 @@ internal sealed class FormerMemberActor : ReceiveActor, IWithTimers
         var cluster = Cluster.Get(Context.System);
         ReceiveAsync<Tick>(async _ =>
         {
-            _ticks = cluster.State.Unreachable
+            _unreachableSeconds = cluster.State.Unreachable
                 .Where(static member => member.Status != MemberStatus.Down && NodeRoles.Find(member) is not null)
                 .Select(static member => member.UniqueAddress)
-                .ToDictionary(static node => node, node => _ticks.GetValueOrDefault(node) + 1);
-            var former = _ticks.Where(static pair => pair.Value >= UnreachableTicks)
+                .ToDictionary(static node => node, node => _unreachableSeconds.GetValueOrDefault(node) + 1);
+            var former = _unreachableSeconds.Where(static pair => pair.Value >= UnreachableTicks)
                 .Select(static pair => pair.Key.Address).Except(voters()).ToList();
 
             // A replica that is not ready may have been replaced itself, and then knows outdated voters.

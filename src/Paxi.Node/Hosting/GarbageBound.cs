@@ -10,34 +10,35 @@ internal static class GarbageBound
     private const long MinBytes = 128 << 20;
 
     /// <summary>Garbage may grow to the size of the live heap divided by this number.</summary>
-    private const int Share = 4;
+    private const int LiveHeapDivisor = 4;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public static async Task KeepAsync(CancellationToken cancellation)
     {
-        var asked = -1L;
+        var triggeredAfterIndex = -1L;
         while (!cancellation.IsCancellationRequested)
         {
-            var last = Last();
+            var last = LastFullCollection();
             var live = last.HeapSizeBytes - last.FragmentedBytes;
-            if (last.Index != asked && IsTooMuch(GC.GetTotalMemory(forceFullCollection: false) - live, live))
+            if (last.Index != triggeredAfterIndex
+                && IsTooMuch(GC.GetTotalMemory(forceFullCollection: false) - live, live))
             {
                 // A background collection pauses threads no longer than one that the runtime starts itself.
-                asked = last.Index;
+                triggeredAfterIndex = last.Index;
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
             }
 
-            await Task.Delay(Pause, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     /// <param name="garbage">Bytes that were allocated since the last collection, most of them garbage.</param>
     /// <param name="live">Bytes that the last collection left.</param>
-    internal static bool IsTooMuch(long garbage, long live) => garbage > Math.Max(MinBytes, live / Share);
+    internal static bool IsTooMuch(long garbage, long live) => garbage > Math.Max(MinBytes, live / LiveHeapDivisor);
 
     /// <summary>The last completed full collection.</summary>
-    private static GCMemoryInfo Last()
+    private static GCMemoryInfo LastFullCollection()
     {
         var (background, blocking) = (GC.GetGCMemoryInfo(GCKind.Background), GC.GetGCMemoryInfo(GCKind.FullBlocking));
         return background.Index > blocking.Index ? background : blocking;

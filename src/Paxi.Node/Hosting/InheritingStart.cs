@@ -13,7 +13,10 @@ namespace Paxi.Node.Hosting;
 // only the addresses that it was not given. With a journal in memory or a custom PaxiOptions.Store, nothing is stored,
 // and the addresses are learned again after each restart.
 
-/// <summary>Starts a server in the cluster that its plan describes, with the settings that it inherits.</summary>
+/// <summary>
+/// Completes the configuration of a server that takes the shared settings and the peers' addresses from its cluster.
+/// They come from a <see cref="ClusterInfo"/>, the description that a peer has sent or that this node has saved.
+/// </summary>
 /// <param name="own">The settings that are specific to this machine.</param>
 internal sealed class InheritingStart(StartRequest request, MachineSettings own, NodeConsole output)
 {

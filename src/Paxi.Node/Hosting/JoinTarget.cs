@@ -42,7 +42,7 @@ internal sealed record JoinTarget(ImmutableArray<Contact> Contacts, Address? Add
         }
 
         var (stored, original) = NodeStores.Read(
-            deployment, self, joins: true, store => (Epoch.StoredIn(store), FindOriginal(store, self)));
+            deployment, self, joins: true, store => (Epoch.StoredIn(store), FindPreviousAddress(store, self)));
         if (stored is not null)
         {
             await planner.TakenId.RunAsync(original, stored.Identity?.Id ?? 0, refusesUnknown: false, cancellation);
@@ -97,12 +97,13 @@ internal sealed record JoinTarget(ImmutableArray<Contact> Contacts, Address? Add
     }
 
     /// <summary>The address from which the journal was moved or copied; null if it has not changed.</summary>
-    private static Address? FindOriginal(IJournalStore store, ReplicaAddress self)
+    private static Address? FindPreviousAddress(IJournalStore store, ReplicaAddress self)
     {
         // Nothing is committed, so this start leaves no trace in the journal.
         using var journal = new TrackedJournal(store);
         journal.Start(nonce: 0, self.Remote.HostPort(), mayHaveMoved: true);
-        return journal.MovedFrom is { } before && Address.TryParse($"{self.Remote.Protocol}://{before}", out var remote)
+        return journal.MovedFrom is { } previousAddress
+            && Address.TryParse($"{self.Remote.Protocol}://{previousAddress}", out var remote)
             && remote.Port is not null
                 ? remote
                 : null;

@@ -33,13 +33,15 @@ internal readonly partial record struct LogLine(LineKind Kind, string Text, Date
     };
 
     /// <summary>The replica with which the text begins; null when it begins with none.</summary>
-    public string? Replica => Start().Match(Text).Groups["replica"] is { Success: true } id ? id.Value : null;
+    public string? Replica => PrefixPattern().Match(Text).Groups["replica"] is { Success: true } id ? id.Value : null;
 
     /// <summary>The text without the word for its level.</summary>
-    public string Message => Start().Match(Text).Groups["level"] is { Success: true } word ? Text.Remove(word.Index, word.Length) : Text;
+    public string Message => PrefixPattern().Match(Text).Groups["level"] is { Success: true } word
+        ? Text.Remove(word.Index, word.Length)
+        : Text;
 
     public static LogLine Now(LineKind kind, string text) => new(kind, text, DateTimeOffset.UtcNow);
 
     [GeneratedRegex($@"^(?:(?<replica>\d+\.\d+) )?(?<level>{WarningLabel}|{ErrorLabel})?")]
-    private static partial Regex Start();
+    private static partial Regex PrefixPattern();
 }

@@ -7,7 +7,10 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>Reads the data directory of a server that may inherit its settings.</summary>
+/// <summary>
+/// Reads the journal's state and the saved cluster description from a server's data directory, before the server knows
+/// which settings it inherits from its cluster.
+/// </summary>
 internal static class NodeData
 {
     /// <summary>Creates no directory, and checks no quorums, because those depend on the voters.</summary>
@@ -24,10 +27,10 @@ internal static class NodeData
         }
 
         var saved = new ClusterInfoFile(settings, self, warn).Read();
-        var written = JournalDirectory.FindIdentity(directory);
-        if (saved is not null && written?.Replica == self.Id)
+        var journalIdentity = JournalDirectory.FindIdentity(directory);
+        if (saved is not null && journalIdentity?.Replica == self.Id)
         {
-            return ReadAs(written);
+            return ReadAs(journalIdentity);
         }
 
         try
@@ -35,10 +38,10 @@ internal static class NodeData
             var protocol = Deployment.ProtocolOf(settings);
             return ReadAs(AgreedSettings.Of(protocol, settings.Section).Identity(self.Id, protocol.Name));
         }
-        catch (JournalException) when (written?.Replica == self.Id)
+        catch (JournalException) when (journalIdentity?.Replica == self.Id)
         {
             // It may have been written with inherited settings. Any other fault occurs again.
-            return ReadAs(written) with { FitsSettings = false };
+            return ReadAs(journalIdentity) with { FitsSettings = false };
         }
 
         ReplicaData ReadAs(JournalIdentity identity)

@@ -14,13 +14,16 @@ using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>Runs replicas until cancelled. Both methods print their progress and return the exit status.</summary>
+/// <summary>
+/// Runs the replicas of <c>paxi server</c> or <c>paxi up</c> until cancelled. The methods print their progress and
+/// return the exit status.
+/// </summary>
 internal static class NodeHost
 {
     /// <summary>A start that takes longer is reported as slow, but continues.</summary>
     private static readonly TimeSpan SlowStartTime = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Runs one replica in this process, as <c>paxi server</c> does.</summary>
     /// <param name="joinAddress">A member's address, <c>akka.tcp://paxi@host:port</c>; null for the seed nodes.</param>
@@ -92,7 +95,7 @@ internal static class NodeHost
         announce.Starting(stores[0]);
         var diagnosis = isUp ? new StartDiagnosis(deployment.Settings, output) : null;
         diagnosis?.CheckJournals(stores);
-        await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, output.Warning);
+        await using var certificateWatch = CertificateWatch.Start(deployment.Settings.Tls, replicas, output.Warning);
         await using var supervisor = new Supervisor(output);
         cancellation = supervisor.Until(cancellation);
         var heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
@@ -123,10 +126,10 @@ internal static class NodeHost
             // A replica without a vote hears no leader.
             var needsLeader = !mayLackVote && deployment.Protocol.NeedsLeader;
             _ = diagnosis?.WatchAsync(nodes, needsLeader, SlowStartTime, starting.Token);
-            var seen = await UnlessRefusedAsync(nodes, WaitAsync(nodes, needsLeader, cancellation));
+            var readiness = await UnlessRefusedAsync(nodes, WaitForReadinessAsync(nodes, needsLeader, cancellation));
             var hasVote = nodes.Exists(static node => node.HasLastingVote);
-            announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
-            if (seen.IsReady(nodes.Count, needsLeader) && hasVote)
+            announce.Ready(readiness, needsLeader && hasVote, hasVote, clock.Elapsed);
+            if (readiness.IsReady(nodes.Count, needsLeader) && hasVote)
             {
                 await starting.CancelAsync();
             }
@@ -143,7 +146,7 @@ internal static class NodeHost
                 nodes.ForEach(node => _ = node.RunVoteAsync(cancellation));
             }
 
-            var status = await UnlessRefusedAsync(nodes, UntilEndAsync(nodes, output, cancellation));
+            var status = await UnlessRefusedAsync(nodes, WaitForExitAsync(nodes, output, cancellation));
             return supervisor.HasFailed ? 1 : status;
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
@@ -182,41 +185,42 @@ internal static class NodeHost
     /// <summary>Announces readiness after a slow start, however late, because scripts wait for that line.</summary>
     private static async Task WhenReadyAsync(List<ReplicaNode> nodes, bool needsLeader, Action announce, CancellationToken cancellation)
     {
-        Readiness seen;
+        Readiness readiness;
         do
         {
-            await Task.Delay(Pause, cancellation);
-            seen = await Readiness.WaitForLeaderAsync(nodes, needsLeader, TimeSpan.Zero, cancellation);
+            await Task.Delay(PollInterval, cancellation);
+            readiness = await Readiness.WaitForLeaderAsync(nodes, needsLeader, TimeSpan.Zero, cancellation);
         }
-        while (!seen.IsReady(nodes.Count, needsLeader) || !nodes.Exists(static node => node.HasLastingVote));
+        while (!readiness.IsReady(nodes.Count, needsLeader) || !nodes.Exists(static node => node.HasLastingVote));
 
         announce();
     }
 
     /// <summary>Waits for readiness. A single replica that awaits its peers or the operator has no timeout.</summary>
-    private static async Task<Readiness> WaitAsync(List<ReplicaNode> nodes, bool needsLeader, CancellationToken cancellation)
+    private static async Task<Readiness> WaitForReadinessAsync(
+        List<ReplicaNode> nodes, bool needsLeader, CancellationToken cancellation)
     {
-        var seen = await Readiness.WaitForLeaderAsync(nodes, needsLeader, SlowStartTime, cancellation);
-        if (nodes.Count > 1 || seen.Waiting is null)
+        var readiness = await Readiness.WaitForLeaderAsync(nodes, needsLeader, SlowStartTime, cancellation);
+        if (nodes.Count > 1 || readiness.Waiting is null)
         {
-            return seen;
+            return readiness;
         }
 
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation, nodes[0].Ended);
         try
         {
-            while (seen.Waiting is not null)
+            while (readiness.Waiting is not null)
             {
                 // The replica logs why it is waiting.
-                seen = await Readiness.WaitForLeaderAsync(nodes, needsLeader, Pause, end.Token);
+                readiness = await Readiness.WaitForLeaderAsync(nodes, needsLeader, PollInterval, end.Token);
             }
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            // The actor system has terminated unexpectedly, which UntilEndAsync reports.
+            // The actor system has terminated unexpectedly, which WaitForExitAsync reports.
         }
 
-        return seen;
+        return readiness;
     }
 
     /// <summary>
@@ -284,7 +288,8 @@ internal static class NodeHost
         throw new ConfigurationException(await refusal + (lacksUsers ? " (--config FILE)" : ""));
     }
 
-    private static async Task<int> UntilEndAsync(List<ReplicaNode> nodes, NodeConsole output, CancellationToken cancellation)
+    private static async Task<int> WaitForExitAsync(
+        List<ReplicaNode> nodes, NodeConsole output, CancellationToken cancellation)
     {
         var ended = new TaskCompletionSource<ReplicaNode?>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var cancelled = cancellation.Register(() => ended.TrySetResult(null));
@@ -293,8 +298,8 @@ internal static class NodeHost
             node.Ended.Register(() => ended.TrySetResult(node));
         }
 
-        var lost = Task.WhenAll(nodes.Select(static node => node.Vote.Lost));
-        if (await Task.WhenAny(ended.Task, lost) == lost)
+        var votesLost = Task.WhenAll(nodes.Select(static node => node.Vote.Lost));
+        if (await Task.WhenAny(ended.Task, votesLost) == votesLost)
         {
             output.Line(
                 $"{string.Join(", ", nodes.Select(static node => node.Id))} was removed from the voters "
@@ -302,12 +307,12 @@ internal static class NodeHost
             return 0;
         }
 
-        if (await ended.Task is not { } broken)
+        if (await ended.Task is not { } terminated)
         {
             return 0;
         }
 
-        output.Error($"the actor system of replica {broken.Id} terminated unexpectedly");
+        output.Error($"the actor system of replica {terminated.Id} terminated unexpectedly");
         return 1;
     }
 }

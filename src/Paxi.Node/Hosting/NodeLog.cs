@@ -24,12 +24,12 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>A problem that is not logged again for this long counts as resolved.</summary>
-    private static readonly TimeSpan Forget = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ResolvedAfter = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan Repeat = TimeSpan.FromHours(1);
+    private static readonly TimeSpan RepeatInterval = TimeSpan.FromHours(1);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, RepeatedWarning> _complaints = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, RepeatedWarning> _recentLines = new(StringComparer.Ordinal);
 
     /// <summary>Whether what Akka and the roles log as information is shown.</summary>
     public bool HasDetails => output.Level <= LogLevel.Debug;
@@ -62,7 +62,9 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
             return;
         }
 
-        if (Gone().IsMatch(line) || (fault is OperationCanceledException && line.StartsWith("Hosting failed to start", StringComparison.Ordinal)))
+        if (NormalDisconnect().IsMatch(line)
+            || (fault is OperationCanceledException
+                && line.StartsWith("Hosting failed to start", StringComparison.Ordinal)))
         {
             // These events are normal: a client or peer disconnects, a node leaves, or startup is interrupted. A peer
             // that stays unreachable is reported separately.
@@ -70,20 +72,20 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         }
 
         var isError = level >= LogLevel.Error;
-        if (Garbage().Match(line) is { Success: true } garbage)
+        if (InvalidFrame().Match(line) is { Success: true } invalidFrame)
         {
             // Anyone who can reach the port can cause this, so it is not a bug, and must not flood the console.
             NodeMetrics.GarbageReceived(node);
             Warn(
-                $"{garbage.Groups["who"].Value} sent an invalid frame to the Akka.Remote port; "
+                $"{invalidFrame.Groups["who"].Value} sent an invalid frame to the Akka.Remote port; "
                 + "the connection is closed",
                 TimeSpan.Zero);
             return;
         }
 
-        if (!isError && PeerAway().Match(line) is { Success: true } away)
+        if (!isError && PeerUnreachable().Match(line) is { Success: true } unreachable)
         {
-            Show(Away(away.Groups[1].Value), WarningDelay);
+            Show(UnreachableMessage(unreachable.Groups[1].Value), WarningDelay);
             return;
         }
 
@@ -105,7 +107,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         {
             foreach (Match member in Member().Matches(line))
             {
-                Show(Away(member.Groups[1].Value), TimeSpan.Zero);
+                Show(UnreachableMessage(member.Groups[1].Value), TimeSpan.Zero);
             }
         }
         else if (HeartbeatDelayed().Match(line) is { Success: true } delayed)
@@ -118,7 +120,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         else if (HeartbeatLate().Match(line) is { Success: true } late)
         {
             Warn(
-                $"heartbeats from {Name(late.Groups[1].Value)} are late; that node, "
+                $"heartbeats from {DescribePeer(late.Groups[1].Value)} are late; that node, "
                 + "this node or the network is overloaded",
                 TimeSpan.Zero);
         }
@@ -128,7 +130,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         }
         else if (Buffered().Match(line) is { Success: true } buffered)
         {
-            var peer = Name(buffered.Groups[2].Value);
+            var peer = DescribePeer(buffered.Groups[2].Value);
             Warn(
                 $"{buffered.Groups[1].Value} messages are queued for {peer}; that node or the network cannot "
                 + "keep up with the load",
@@ -142,9 +144,10 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         return true;
     }
 
-    private string Away(string address) => $"{Name(address)} cannot be reached; retrying";
+    private string UnreachableMessage(string address) => $"{DescribePeer(address)} cannot be reached; retrying";
 
-    private string Name(string address) => peers.TryGetValue(address, out var id) ? $"replica {id} at {address}" : address;
+    private string DescribePeer(string address) =>
+        peers.TryGetValue(address, out var id) ? $"replica {id} at {address}" : address;
 
     private void Warn(string line, TimeSpan after, string? key = null) => Show(LogLine.WarningLabel + line, after, key);
 
@@ -155,18 +158,20 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         var now = Environment.TickCount64;
         lock (_lock)
         {
-            if (!_complaints.TryGetValue(key ?? line, out var repeated) || now - repeated.Last > Forget.TotalMilliseconds)
+            if (!_recentLines.TryGetValue(key ?? line, out var repeated)
+                || now - repeated.Last > ResolvedAfter.TotalMilliseconds)
             {
-                if (_complaints.Count >= MaxRemembered)
+                if (_recentLines.Count >= MaxRemembered)
                 {
-                    _complaints.Clear();
+                    _recentLines.Clear();
                 }
 
-                _complaints[key ?? line] = repeated = new RepeatedWarning { First = now };
+                _recentLines[key ?? line] = repeated = new RepeatedWarning { First = now };
             }
 
             repeated.Last = now;
-            if (now - repeated.First < after.TotalMilliseconds || (repeated.Shown is { } shown && now - shown < Repeat.TotalMilliseconds))
+            if (now - repeated.First < after.TotalMilliseconds
+                || (repeated.Shown is { } shown && now - shown < RepeatInterval.TotalMilliseconds))
             {
                 return;
             }
@@ -182,7 +187,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     private static partial Regex Heading();
 
     [GeneratedRegex("^Disassociated|^Socket read operation aborted|Marking exiting node|^Coordinated shutdown phase .* timed out")]
-    private static partial Regex Gone();
+    private static partial Regex NormalDisconnect();
 
     [GeneratedRegex($@"Member\(address = {Address}")]
     private static partial Regex Member();
@@ -197,14 +202,14 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     private static partial Regex Buffered();
 
     [GeneratedRegex($@"(?:associate with unreachable remote address|Association (?:with|to)(?: remote system)?|No response from remote(?: for outbound association)?).*?{Address}")]
-    private static partial Regex PeerAway();
+    private static partial Regex PeerUnreachable();
 
     /// <summary>Matches the report of an invalid frame, from Paxi's transport or from Akka's.</summary>
     [GeneratedRegex(
         $@"^(?:{LogMarkers.BeforeInvalidSender} (?<who>\S+) {LogMarkers.AfterInvalidSender}"
         + $@"|Error caught channel \[.*->(?<who>{Ipv6Host}|[^\s\[]+?):\d+\].*DotNetty\.Codecs\.\w*Exception)",
         RegexOptions.Singleline)]
-    private static partial Regex Garbage();
+    private static partial Regex InvalidFrame();
 
     private sealed class RepeatedWarning
     {

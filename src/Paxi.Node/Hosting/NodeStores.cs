@@ -16,7 +16,7 @@ internal static class NodeStores
     {
         var settings = deployment.Settings;
         var opened = new List<IJournalStore>();
-        var made = MissingParents(settings.DataDirectory);
+        var createdDirectories = MissingParents(settings.DataDirectory);
         try
         {
             foreach (var replica in replicas)
@@ -24,7 +24,7 @@ internal static class NodeStores
                 var directory = ReplicaHost.DirectoryOf(settings, replica.Id);
                 if (!Directory.Exists(directory))
                 {
-                    made.Add(directory);
+                    createdDirectories.Add(directory);
                 }
 
                 opened.Add(ReplicaHost.OpenJournal(settings, deployment.Protocol, replica.Id, joins));
@@ -35,8 +35,8 @@ internal static class NodeStores
         catch
         {
             opened.ForEach(static store => store.Dispose());
-            made.Reverse();
-            foreach (var directory in made.Where(Directory.Exists))
+            createdDirectories.Reverse();
+            foreach (var directory in createdDirectories.Where(Directory.Exists))
             {
                 // These journals were just created and are empty. A directory with any other content is kept.
                 var isJournal = directory != settings.DataDirectory && Path.GetDirectoryName(directory) == settings.DataDirectory;

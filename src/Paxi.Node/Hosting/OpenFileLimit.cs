@@ -7,6 +7,7 @@ namespace Paxi.Node.Hosting;
 internal static partial class OpenFileLimit
 {
     private const int FewClients = 1000;
+    // The values of RLIMIT_NOFILE.
     private const int LinuxResource = 7;
     private const int BsdResource = 8;
 

@@ -59,8 +59,10 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
 
     internal override void Write(LogLine line)
     {
-        var cut = line.Text.Length <= MaxLength ? line : line with { Text = string.Concat(line.Text.AsSpan(0, MaxLength), "…") };
-        if (!_lines.Writer.TryWrite(cut))
+        var truncated = line.Text.Length <= MaxLength
+            ? line
+            : line with { Text = string.Concat(line.Text.AsSpan(0, MaxLength), "…") };
+        if (!_lines.Writer.TryWrite(truncated))
         {
             Interlocked.Increment(ref _dropped);
         }
@@ -72,10 +74,10 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
         {
             while (_lines.Reader.TryRead(out var line))
             {
-                Enqueue(line);
+                WriteToConsole(line);
                 if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
                 {
-                    Enqueue(LogLine.Now(LineKind.Warning, string.Create(
+                    WriteToConsole(LogLine.Now(LineKind.Warning, string.Create(
                         CultureInfo.InvariantCulture,
                         $"{dropped} log lines were dropped because the output was too slow")));
                 }
@@ -83,7 +85,7 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
         }
     }
 
-    private void Enqueue(LogLine line)
+    private void WriteToConsole(LogLine line)
     {
         try
         {

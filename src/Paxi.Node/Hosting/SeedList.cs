@@ -10,7 +10,10 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>The setting <c>akka.cluster.seed-nodes</c>, as seen by a server that lists no other replica.</summary>
+/// <summary>
+/// The setting <c>akka.cluster.seed-nodes</c>, split into this node and the others. A server whose configuration lists
+/// no other replica uses it to find its cluster.
+/// </summary>
 /// <param name="IsFirst">Whether this node is the first seed node.</param>
 /// <param name="Others">The seed nodes other than this one.</param>
 internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
@@ -24,6 +27,7 @@ internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
     /// <summary>Whether the addresses of <c>--join</c> have replaced the setting.</summary>
     public bool IsFromJoin { get; private init; }
 
+    /// <summary>Whether the setting is used: it has no mistake, and <c>--join</c> has not replaced it.</summary>
     public bool IsFollowed => !IsFromJoin && Mistake is null;
 
     public static SeedList OfJoin(ImmutableArray<Contact> contacts) => new(false, contacts) { IsFromJoin = true };
@@ -49,8 +53,8 @@ internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
         var entries = written.Where(text => settings.IsNodeFile || IsMeantForServer(text)).ToArray();
         var isSelf = await Task.WhenAll(entries.Select(text => IsSelfAsync(text, settings, resolve)));
         var others = entries.Where((_, index) => !isSelf[index]).ToArray();
-        var wrong = Array.Find(others, static text => Find(text) is null);
-        var mistake = wrong is null ? null : Explain(wrong, self.Remote, settings.Source);
+        var invalidEntry = Array.Find(others, static text => ParseSeed(text) is null);
+        var mistake = invalidEntry is null ? null : ExplainInvalidEntry(invalidEntry, self.Remote, settings.Source);
         if (settings.IsNodeFile && mistake is not null)
         {
             throw new ConfigurationException(mistake);
@@ -61,7 +65,7 @@ internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
             : new SeedList(isSelf[0], Parse(others)) { Own = Parse(entries.Except(others)), Mistake = mistake };
 
         static ImmutableArray<Contact> Parse(IEnumerable<string> texts) =>
-            [.. texts.Select(Find).OfType<Contact>().Distinct()];
+            [.. texts.Select(ParseSeed).OfType<Contact>().Distinct()];
     }
 
     /// <exception cref="ConfigurationException">The directory is empty, and a seed node is mistyped.</exception>
@@ -95,19 +99,19 @@ internal sealed record SeedList(bool IsFirst, ImmutableArray<Contact> Others)
     private static bool IsMeantForServer(string text) => Contact.Find(text) is not null
         || $"/{text}".Contains($"/{PaxiSettings.SystemName}@", StringComparison.Ordinal);
 
-    private static Contact? Find(string text) =>
+    private static Contact? ParseSeed(string text) =>
         Contact.Find(text, Contact.RemoteScheme) is { } seed && !Contact.IsAny(seed.Host) ? seed : null;
 
-    private static string Explain(string wrong, Address self, string source)
+    private static string ExplainInvalidEntry(string invalidEntry, Address self, string source)
     {
-        var problem = Contact.FindActorSystem(wrong) switch
+        var problem = Contact.FindActorSystem(invalidEntry) switch
         {
             null => $"it must be {self.Protocol}://{self.System}@HOST:PORT",
             var seed when Contact.IsAny(seed.Host) => "use the public-hostname of that node, not a wildcard address",
             var seed => $"the actor system of every paxi server is named {self.System}, "
                 + $"so write \"{seed.Remote.WithSystem(self.System)}\"",
         };
-        return $"{NodeFile.SeedsKey} has {HoconValues.Quote(wrong)}: {problem} ({source})";
+        return $"{NodeFile.SeedsKey} has {HoconValues.Quote(invalidEntry)}: {problem} ({source})";
     }
 
     private static async Task<bool> IsSelfAsync(

@@ -11,7 +11,8 @@ using Paxi.Node.Configuration;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Gives <see cref="StartPlanner"/> the file or the options of a server, and adds its ports and inherited settings.
+/// Determines the <see cref="Deployment"/> with which a server starts. It passes the server's file or options to
+/// <see cref="StartPlanner"/>, checks the ports, and adds the settings that the server inherits from its cluster.
 /// </summary>
 internal sealed class ServerStart(NodeConsole output, CancellationToken cancellation)
 {
@@ -31,7 +32,7 @@ internal sealed class ServerStart(NodeConsole output, CancellationToken cancella
         // Seed nodes that stay in the settings are reported as ignored.
         settings = seeds.IsFollowed ? settings with { Akka = AkkaLog.NoSeeds.WithFallback(settings.Akka) } : settings;
         var terms = join is null ? StartTerms.OfFile : StartTerms.OfFile with { Contacts = "--join" };
-        var request = await ReadAsync(settings, seeds, terms);
+        var request = await BuildRequestAsync(settings, seeds, terms);
         return await FromSeedsAsync(request, seeds, MachineSettings.OfFile(settings));
     }
 
@@ -42,8 +43,8 @@ internal sealed class ServerStart(NodeConsole output, CancellationToken cancella
         ReplicaAddress self, ImmutableArray<ReplicaId> with, MachineSettings own, ImmutableArray<Contact> contacts)
     {
         var seeds = SeedList.OfJoin(contacts);
-        var alone = SharedSettings.Create("--address, --http-address", [self], [], own);
-        var request = await ReadAsync(alone, seeds, StartTerms.OfOptions);
+        var ownSettings = SharedSettings.Create("--address, --http-address", [self], [], own);
+        var request = await BuildRequestAsync(ownSettings, seeds, StartTerms.OfOptions);
         var data = request.Data with { Saved = request.Data.Saved is { } one ? one with { HasJoined = true } : null };
         request = request with { JoinWith = with.IsEmpty ? request.JoinWith : with, Data = data };
         return await FromSeedsAsync(request, seeds, own);
@@ -68,7 +69,7 @@ internal sealed class ServerStart(NodeConsole output, CancellationToken cancella
             join is null ? plan : await join.CompleteAsync(plan, deployment, self, planner, network, cancellation));
     }
 
-    private async Task<StartRequest> ReadAsync(PaxiSettings settings, SeedList seeds, StartTerms terms)
+    private async Task<StartRequest> BuildRequestAsync(PaxiSettings settings, SeedList seeds, StartTerms terms)
     {
         var self = settings.Replicas[0];
         await PortCheck.CheckAsync(settings, self, output.Warning, cancellation);

@@ -9,7 +9,10 @@ namespace Paxi.Node.Hosting;
 /// <summary>Checks the configuration file of replicas that are about to start.</summary>
 internal static class StartingDeployment
 {
-    /// <summary>Accepts an impossible grid or rule only if the journals have a placement that replaces it.</summary>
+    /// <summary>
+    /// Accepts configured quorums that are impossible for the configured replicas only if every journal stores a
+    /// placement, which replaces them.
+    /// </summary>
     /// <param name="joins">Whether the replicas get their rules from a running cluster.</param>
     /// <inheritdoc cref="Deployment.Of(PaxiSettings)" path="/exception"/>
     public static Deployment Of(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas, bool joins)

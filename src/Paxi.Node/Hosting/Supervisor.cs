@@ -22,13 +22,13 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
 
     private static readonly TimeSpan Interval = OutageLog.Interval;
 
-    private readonly string? _socket = Variable("NOTIFY_SOCKET");
-    private readonly string? _readyFile = Variable("PAXI_READY_FILE");
-    private readonly bool _exitsOnFailure = Variable("PAXI_EXIT_ON_FAILURE") == "1";
+    private readonly string? _socket = ReadVariable("NOTIFY_SOCKET");
+    private readonly string? _readyFile = ReadVariable("PAXI_READY_FILE");
+    private readonly bool _exitsOnFailure = ReadVariable("PAXI_EXIT_ON_FAILURE") == "1";
     private readonly HashSet<string> _warned = [];
     private CancellationTokenSource? _end;
     private Task _watching = Task.CompletedTask;
-    private string? _reported;
+    private string? _lastNotification;
 
     /// <summary>Whether the process is stopping because a replica has failed.</summary>
     public bool HasFailed { get; private set; }
@@ -45,8 +45,8 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
     {
         await _end!.CancelAsync();
         await _watching;
-        Try(() => Mark(isReady: false), ReadyFileProblem);
-        Try(() => Notify("STOPPING=1\nSTATUS=stopping"), SocketProblem);
+        TryReport(() => UpdateReadyFile(isReady: false), ReadyFileProblem);
+        TryReport(() => Notify("STOPPING=1\nSTATUS=stopping"), SocketProblem);
     }
 
     public async ValueTask DisposeAsync()
@@ -56,15 +56,17 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
         _end?.Dispose();
     }
 
-    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    private static string? ReadVariable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
     private async Task WatchAsync(IReadOnlyList<ReplicaNode> nodes, bool needsLeader, CancellationToken end)
     {
         var logs = nodes.Select(node => node.CreateOutageLog(output)).ToArray();
         while (!end.IsCancellationRequested)
         {
-            var all = await Task.WhenAll(nodes.Select(node => node.TryGetStatusAsync(end)));
-            if (_exitsOnFailure && all.FirstOrDefault(static status => status?.State == ReplicaState.Failed) is { } failed)
+            var statuses = await Task.WhenAll(nodes.Select(node => node.TryGetStatusAsync(end)));
+            if (_exitsOnFailure
+                && statuses.FirstOrDefault(static status => status?.State == ReplicaState.Failed) is { } failed)
             {
                 output.Error(
                     $"replica {failed.Id} has failed, so the process exits (PAXI_EXIT_ON_FAILURE): {failed.Reason}");
@@ -80,21 +82,21 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
                 return;
             }
 
-            foreach (var (node, log, status) in nodes.Zip(logs, all))
+            foreach (var (node, log, status) in nodes.Zip(logs, statuses))
             {
                 log.Observe(status?.Parse(), node.Epoch, TimeSpan.FromMilliseconds(Environment.TickCount64));
             }
 
-            var whyNot = all.Select(status => status is null ? "busy" : status.WhyNotReady(needsLeader))
+            var whyNotReady = statuses.Select(status => status is null ? "busy" : status.WhyNotReady(needsLeader))
                 .FirstOrDefault(static why => why is not null);
-            Try(() => Mark(whyNot is null), ReadyFileProblem);
-            var state = whyNot is null ? "READY=1\nSTATUS=ready" : $"STATUS={whyNot.ReplaceLineEndings(" ")}";
-            Try(() => Notify(state), SocketProblem);
+            TryReport(() => UpdateReadyFile(whyNotReady is null), ReadyFileProblem);
+            var state = whyNotReady is null ? "READY=1\nSTATUS=ready" : $"STATUS={whyNotReady.ReplaceLineEndings(" ")}";
+            TryReport(() => Notify(state), SocketProblem);
             await Task.Delay(Interval, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         }
     }
 
-    private void Mark(bool isReady)
+    private void UpdateReadyFile(bool isReady)
     {
         if (_readyFile is not null && isReady)
         {
@@ -108,22 +110,22 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
 
     private void Notify(string state)
     {
-        if (_socket is null || state == _reported)
+        if (_socket is null || state == _lastNotification)
         {
             return;
         }
 
         using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { Blocking = false };
         socket.SendTo(Encoding.UTF8.GetBytes(state), new UnixDomainSocketEndPoint(_socket[0] == '@' ? $"\0{_socket[1..]}" : _socket));
-        _reported = state;
+        _lastNotification = state;
     }
 
     /// <summary>A failed notification causes one warning, and never affects a replica.</summary>
-    private void Try(Action tell, string problem)
+    private void TryReport(Action report, string problem)
     {
         try
         {
-            tell();
+            report();
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
         {

@@ -13,7 +13,7 @@ internal sealed class TelemetryExport : IDisposable
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
 
     /// <summary>How long an unreachable collector may delay the exit, once for spans and once for metrics.</summary>
-    private const int LastMilliseconds = 1000;
+    private const int ShutdownTimeoutMilliseconds = 1000;
 
     private readonly TracerProvider _traces;
     private readonly MeterProvider _metrics;
@@ -39,15 +39,15 @@ internal sealed class TelemetryExport : IDisposable
     public static TelemetryExport? Start() => Environment.GetEnvironmentVariable(Endpoint) switch
     {
         null or "" => null,
-        var text when Uri.TryCreate(text, UriKind.Absolute, out var place) && place.Scheme is "http" or "https" => new(),
+        var text when Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" => new(),
         _ => throw new Actors.Configuration.ConfigurationException(
             $"{Endpoint} is not a valid URL; use http://HOST:4317"),
     };
 
     public void Dispose()
     {
-        _traces.Shutdown(LastMilliseconds);
-        _metrics.Shutdown(LastMilliseconds);
+        _traces.Shutdown(ShutdownTimeoutMilliseconds);
+        _metrics.Shutdown(ShutdownTimeoutMilliseconds);
         _traces.Dispose();
         _metrics.Dispose();
     }

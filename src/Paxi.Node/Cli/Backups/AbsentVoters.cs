@@ -3,7 +3,10 @@ using Paxi.Node.HttpCommon;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>Warns of the voters whose old machines could stop a restored cluster (see ForeignPeers.cs).</summary>
+/// <summary>
+/// Warns before a restore about voters that have never joined the new cluster. If such a voter starts with the old
+/// cluster's data, the new cluster stops serving (see ForeignPeers.cs).
+/// </summary>
 internal static class AbsentVoters
 {
     public static async Task WarnAsync(CliContext context, IClusterAccess cluster, CancellationToken cancellation)

@@ -14,12 +14,12 @@ internal sealed class BackupFile(CliContext context, string path)
     /// <summary>Null for standard output.</summary>
     public string? Path { get; } = Files.IsStandardOutput(path) ? null : path;
 
-    /// <summary>Whether it is a backup, which has a checksum.</summary>
+    /// <summary>True for a backup, which ends with a checksum; false for an export.</summary>
     public bool IsSealed { get; init; } = true;
 
     public static string Keys(long count) => count == 1 ? "1 key" : $"{count} keys";
 
-    /// <summary>The end of the line that reports a backup.</summary>
+    /// <summary>The part of the summary line that counts the keys with a lease; empty if there are none.</summary>
     public static string Leased(ExportSummary summary) =>
         (summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease")
         + (summary.WithoutTimeToLive == 0 ? "" : $"; a restore needs --ttl for {summary.WithoutTimeToLive}");

@@ -9,8 +9,8 @@ using Paxi.Node.Export;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// <c>backup</c> and <c>restore</c>: an <see cref="ExportFile"/> of all keys with a checksum, from and into any
-/// protocol.
+/// The subcommands <c>backup</c> and <c>restore</c>. A backup is an <see cref="ExportFile"/> of all keys with a
+/// checksum. It can be taken from any protocol, and restored into any protocol.
 /// </summary>
 internal static class BackupSubcommands
 {
@@ -50,7 +50,7 @@ internal static class BackupSubcommands
                 ? StoreCall.RunAsync(context, common, parsed, cluster,
                     call => FromQuorumAsync(parsed, call, cluster, cancellation),
                     cancellation)
-                : OfReplica(parsed, cancellation).FromRunningAsync(cluster, common.FirstOf(parsed, cluster)));
+                : CreateReplicaBackup(parsed, cancellation).FromRunningAsync(cluster, common.FirstOf(parsed, cluster)));
         var onCluster = (AsynchronousCommandLineAction)subcommand.Action!;
         subcommand.SetAction((parsed, cancellation) =>
         {
@@ -72,7 +72,7 @@ internal static class BackupSubcommands
                     "--consistency is for a backup from a quorum; do not use it with --read or --data"),
                 (null or "any", null) => onCluster.InvokeAsync(parsed, cancellation),
                 (null, { } directory) =>
-                    OfReplica(parsed, cancellation).FromDirectoryAsync(directory, common.IdOf(parsed)),
+                    CreateReplicaBackup(parsed, cancellation).FromDirectoryAsync(directory, common.IdOf(parsed)),
                 (_, null) => throw new UsageException("--read must be any; without it, a backup reads from a quorum"),
                 _ => throw new UsageException(
                     "--read is for a running replica and --data for a stopped one; use only one of them"),
@@ -95,7 +95,7 @@ internal static class BackupSubcommands
 
         BackupFile Target(ParseResult parsed) => new(context, parsed.GetRequiredValue(file));
 
-        ReplicaBackup OfReplica(ParseResult parsed, CancellationToken cancellation) =>
+        ReplicaBackup CreateReplicaBackup(ParseResult parsed, CancellationToken cancellation) =>
             new(context, StoreCall.Create(context, common, parsed, cancellation), Target(parsed), cancellation);
     }
 
@@ -252,25 +252,27 @@ internal static class BackupSubcommands
         });
     }
 
-    /// <summary>Uses basic writes, which every protocol supports.</summary>
+    /// <summary>
+    /// Writes the file's keys in batches. Ordinary keys use <see cref="Set"/>, which every protocol supports.
+    /// </summary>
     private static async Task<int> RestoreAsync(
         CliContext context, StoreCall call, ExportSource source, ExportSummary summary, LeaseImport leases,
         LockFloor? lockFloor, int writesAtOnce, CancellationToken cancellation)
     {
         var (written, locks) = (0L, new LockImport(SendAsync, lockFloor));
         var markers = new JournalMarkers(context, call, cancellation);
-        if (lockFloor is null && await markers.SetAsync(source.Needs) is { } unmarked)
+        if (lockFloor is null && await markers.SetAsync(source.Needs) is { } markerFailure)
         {
-            return Stopped(unmarked);
+            return Stopped(markerFailure);
         }
 
         try
         {
             foreach (var batch in ExportSubcommands.Batches(source.Entries(), writesAtOnce, BytesAtOnce))
             {
-                var skipped = Skipped();
+                var skippedBefore = Skipped();
                 var replies = await Task.WhenAll(batch.Select(WriteAsync));
-                written += replies.Count(static reply => reply.Outcome == Outcome.Done) - (Skipped() - skipped);
+                written += replies.Count(static reply => reply.Outcome == Outcome.Done) - (Skipped() - skippedBefore);
                 var worst = replies.Where(static reply => reply.Outcome != Outcome.Done)
                     .MaxBy(static reply => reply.Outcome == Outcome.Unknown);
                 if (worst is not null)
@@ -284,12 +286,12 @@ internal static class BackupSubcommands
             return Stopped(Replies.Failed($"the file was verified, but cannot be read again: {problem.Message}"));
         }
 
-        if (await markers.RemoveAsync() is { } marked)
+        if (await markers.RemoveAsync() is { } removalFailure)
         {
-            return Stopped(marked);
+            return Stopped(removalFailure);
         }
 
-        return call.Done($"restored {Keys(written)}{leases.Summary}{locks.Summary}", Write);
+        return call.Done($"restored {Keys(written)}{leases.Summary}{locks.Summary}", WriteCounts);
 
         long Skipped() => locks.Skipped + leases.Skipped;
 
@@ -309,13 +311,13 @@ internal static class BackupSubcommands
             if (reply is { Outcome: Outcome.Failed, FailureKind: FailureKind.PermissionDenied }
                 && written == 0 && !markers.HasWritten)
             {
-                return call.Stopped(reply.Outcome, written, all, reply.Error, Write);
+                return call.Stopped(reply.Outcome, written, all, reply.Error, WriteCounts);
             }
 
-            return call.Stopped(reply.Outcome, written, all, RestoreAdvice.After(reply), Write);
+            return call.Stopped(reply.Outcome, written, all, RestoreAdvice.After(reply), WriteCounts);
         }
 
-        void Write(Utf8JsonWriter json)
+        void WriteCounts(Utf8JsonWriter json)
         {
             json.WriteNumber("restored", written);
             json.WriteNumber("leased", summary.Leased);

@@ -14,21 +14,22 @@ using Paxi.Node.UnversionedApi;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// A cluster's floors: the lower bounds of new revisions and fencing tokens (see ClockFloor.cs). A backup saves them,
-/// and a restore raises them. Both use Akka.Remote, which they need for the keys anyway.
+/// Reads and raises a cluster's floors: the lower bounds of new revisions and fencing tokens in wpaxos (see
+/// ClockFloor.cs). A backup saves them, and a restore raises them, so that no number is issued twice. Both use
+/// Akka.Remote, which they need for the keys anyway.
 /// </summary>
-/// <param name="reports">Empty if the protocol reports none.</param>
+/// <param name="reports">The floors that each replica has reported; empty if the protocol has none.</param>
 internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId, FloorsStatus> reports)
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>After this time, another voter is asked, because the last may be cut off from the others.</summary>
-    private static readonly TimeSpan s_turn = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_timePerVoter = TimeSpan.FromSeconds(3);
 
     public FloorsStatus? Newest => reports.Values.MaxBy(static status => status.Epoch);
 
-    public bool CanRaise => Voters.Any();
+    public bool CanRaise => VoterReports.Any();
 
     /// <summary>The voters without a report.</summary>
     public IEnumerable<string> Silent => (Newest?.Voters ?? []).Except(reports.Keys.Select(static id => id.ToString()));
@@ -38,10 +39,11 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
     private ReplicaAnswer<FloorsStatus>[] Answers { get; init; } = [];
 
-    private IEnumerable<KeyValuePair<ReplicaId, FloorsStatus>> Voters =>
+    private IEnumerable<KeyValuePair<ReplicaId, FloorsStatus>> VoterReports =>
         reports.Where(static report => report.Value.CanRaise);
 
-    private long Revision => reports.Values.Max(static status => Math.Max(status.Revision, status.Configured));
+    private long HighestRevisionFloor =>
+        reports.Values.Max(static status => Math.Max(status.Revision, status.Configured));
 
     public static async Task<ClusterFloors> ReadAsync(IClusterAccess cluster, CancellationToken cancellation) =>
         cluster.IsForwarded ? new(cluster, []) : await AskAsync(cluster, cluster.Admin, cancellation);
@@ -59,7 +61,7 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         return await AskAsync(cluster, admin, cancellation);
     }
 
-    /// <summary>Null for a protocol without floors.</summary>
+    /// <summary>The metadata for a backup of one replica's journal; null for a protocol without floors.</summary>
     public static BackupOrigin? OriginOf(JournalReplay replay)
     {
         if (replay.Epoch is not { } epoch
@@ -74,9 +76,10 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
             SavedPlacement.Encode(PlacementDocument.InForce(epoch)), replay.ClusterId);
     }
 
+    /// <summary>The metadata for a backup of the running cluster; null if no replica has reported floors.</summary>
     /// <param name="revision">The highest revision of a saved key.</param>
     public BackupOrigin? ToOrigin(long revision, string? clusterId) => Newest is not { } newest ? null : new(
-        ClockFloor.Microseconds(DateTimeOffset.UtcNow), Math.Max(revision, Revision),
+        ClockFloor.Microseconds(DateTimeOffset.UtcNow), Math.Max(revision, HighestRevisionFloor),
         newest.Fence, SavedPlacement.Encode(newest.Placement), clusterId);
 
     /// <summary>Whether all keys and locks are known to continue above these numbers.</summary>
@@ -90,7 +93,7 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         CliContext context, long knownRevision, long knownFence, TimeSpan? timeout, CancellationToken cancellation)
     {
         var now = DateTimeOffset.UtcNow;
-        var (revision, fence) = (Math.Max(knownRevision, Revision), Math.Max(knownFence, Newest!.Fence));
+        var (revision, fence) = (Math.Max(knownRevision, HighestRevisionFloor), Math.Max(knownFence, Newest!.Fence));
         var wanted = new RaiseFloors(ClockFloor.RoundUp(ClockFloor.Above(revision, now)), ClockFloor.Above(fence, now));
         var raised = await ConfirmAsync(wanted, timeout ?? s_timeout, cancellation);
         WarnIfAhead(context, Math.Max(revision, fence), now);
@@ -134,16 +137,19 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         };
     }
 
-    /// <summary>Waits for every voter that answers, because a write gets the floors of its proposer's epoch.</summary>
+    /// <summary>
+    /// Repeats the request until every voter that answers reports the wanted floors. A quorum is not enough, because a
+    /// write gets the floors of its proposer's epoch.
+    /// </summary>
     private async Task<FloorsStatus> ConfirmAsync(RaiseFloors wanted, TimeSpan timeout, CancellationToken cancellation)
     {
-        ReplicaId[] drivers = [.. Voters.Select(static voter => voter.Key)];
+        ReplicaId[] voterIds = [.. VoterReports.Select(static voter => voter.Key)];
         string? refusal = null;
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < timeout;)
         {
-            var first = (int)(clock.Elapsed / s_turn) % drivers.Length;
+            var first = (int)(clock.Elapsed / s_timePerVoter) % voterIds.Length;
             var answer = await AdminClient.AskUntilAllowedAsync(
-                [.. drivers[first..], .. drivers[..first]],
+                [.. voterIds[first..], .. voterIds[..first]],
                 id => cluster.Admin.AskOverRemoteAsync(
                     cluster.Settings.Find(id), remote => remote.RaiseFloorsAsync(wanted), cancellation));
             if (answer.Kind == AnswerKind.Forbidden)
@@ -153,11 +159,11 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
 
             refusal = answer.UnlessDenied().Kind == AnswerKind.Conflict ? answer.Problem : refusal;
             await Task.Delay(s_pollInterval, cancellation);
-            var after = await ReadAsync(cluster, cancellation);
-            if (after.CanRaise && after.Voters.All(
+            var current = await ReadAsync(cluster, cancellation);
+            if (current.CanRaise && current.VoterReports.All(
                 voter => voter.Value.Revision >= wanted.Revision && voter.Value.Fence >= wanted.Fence))
             {
-                return after.Newest!;
+                return current.Newest!;
             }
         }
 

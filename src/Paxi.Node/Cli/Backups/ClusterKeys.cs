@@ -16,7 +16,7 @@ internal static class ClusterKeys
         var perKey = await OpenPerKeyAsync(call, cluster, KeyRange.All, cancellation);
         if (perKey is null)
         {
-            var page = await call.DoAsync<ScanResult>(FirstOf(KeyRange.All));
+            var page = await call.DoAsync<ScanResult>(FirstKeyScan(KeyRange.All));
             return page.Entries is [var first, ..] ? first.Key : null;
         }
 
@@ -24,11 +24,12 @@ internal static class ClusterKeys
         return (await perKey.ReadAsync(cancellation).FirstOrDefaultAsync(cancellation))?.Key;
     }
 
+    /// <summary>Opens a reader for a store whose keys have no common revision.</summary>
     /// <returns>Null if the store can be scanned at one revision.</returns>
     public static async Task<PerKeyReader?> OpenPerKeyAsync(
         StoreCall call, IClusterAccess cluster, KeyRange range, CancellationToken cancellation)
     {
-        var reply = await call.Client.SendAsync(FirstOf(range) with { Timeout = call.Timeout }, cancellation);
+        var reply = await call.Client.SendAsync(FirstKeyScan(range) with { Timeout = call.Timeout }, cancellation);
         cancellation.ThrowIfCancellationRequested();
         if (reply.Store is not StoreRefusal { Fault: StoreFault.NoOrder or StoreFault.NotBegun } refusal)
         {
@@ -60,15 +61,15 @@ internal static class ClusterKeys
             {
                 return await ListedKeys.FetchAsync(cluster.Settings, cluster.Channel, cancellation);
             }
-            catch (PaxiFailedException few) when (refusal.Fault == StoreFault.NotBegun)
+            catch (PaxiFailedException tooFewLists) when (refusal.Fault == StoreFault.NotBegun)
             {
                 throw new PaxiFailedException(reply with
                 {
-                    Error = $"the keys cannot be scanned: {reply.Error}; and {few.Reply.Error}",
+                    Error = $"the keys cannot be scanned: {reply.Error}; and {tooFewLists.Reply.Error}",
                 });
             }
         }
     }
 
-    private static Scan FirstOf(KeyRange range) => new(range) { Limit = 1, Mode = ReadMode.Log };
+    private static Scan FirstKeyScan(KeyRange range) => new(range) { Limit = 1, Mode = ReadMode.Log };
 }

@@ -9,7 +9,10 @@ using Paxi.Protocols.WPaxos;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>What a cluster runs. It is taken from the cluster's answers, not from a client's file.</summary>
+/// <summary>
+/// The features of a cluster's protocol that matter for a backup or a restore. They come from the cluster's answers,
+/// because a client's configuration file may name another protocol.
+/// </summary>
 /// <param name="settings">The cluster's settings; null with a total order, where none of them matters here.</param>
 internal sealed class ClusterProtocol(PaxiSettings? settings)
 {
@@ -21,8 +24,10 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
 
     public bool HasTotalOrder => settings is null;
 
+    /// <summary>Whether the protocol has <see cref="ClusterFloors"/>.</summary>
     public bool HasFloors => _protocol is { Promises.PlacementRules: true };
 
+    /// <summary>Whether the replicas can record transactions during a backup, so that it splits none.</summary>
     public bool RecordsTransactions => _protocol is WPaxosProtocol;
 
     /// <summary>Keys may still have revisions, if those were enabled before this was set.</summary>
@@ -66,7 +71,7 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
         return TotalOrder;
     }
 
-    /// <summary>For a cluster that has denied having a total order.</summary>
+    /// <summary>Identifies the protocol of a cluster that has refused a command for lack of a total order.</summary>
     /// <exception cref="PaxiFailedException">The cluster has not answered.</exception>
     public static async Task<ClusterProtocol> WithoutOrderAsync(
         StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
@@ -78,7 +83,7 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
             : described;
     }
 
-    /// <summary>Also answers for a total order, whose settings are otherwise not fetched.</summary>
+    /// <summary>Fetches the settings to check <c>store.revisions</c>, which also works with a total order.</summary>
     /// <exception cref="PaxiFailedException">The cluster has not answered.</exception>
     public static async Task<bool> HasRevisionsOffAsync(
         StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>

@@ -23,7 +23,7 @@ internal sealed class EtcdRestore(
 
     public int Verify()
     {
-        Warn();
+        WarnOfOmissions();
         var checksum = snapshot.HasChecksum ? "the checksum is correct" : "the file is complete, but has no checksum";
         return call.Done($"{checksum}: {Content}; keys and values have {snapshot.Bytes} bytes", json =>
         {
@@ -37,7 +37,7 @@ internal sealed class EtcdRestore(
 
     public async Task<int> RunAsync(ClusterProtocol protocol)
     {
-        Warn();
+        WarnOfOmissions();
         StoreStatus status;
         try
         {
@@ -110,7 +110,7 @@ internal sealed class EtcdRestore(
 
     private void WriteCount(Utf8JsonWriter json) => json.WriteNumber("restored", _written);
 
-    private void Warn()
+    private void WarnOfOmissions()
     {
         if (snapshot.Access.Users + snapshot.Access.Roles > 0)
         {
@@ -130,6 +130,7 @@ internal sealed class EtcdRestore(
         }
     }
 
+    /// <summary>Looks for a sign that a client has written to the cluster, and describes it.</summary>
     /// <returns>Null if the store holds only what an earlier attempt with this file can have left.</returns>
     private async Task<string?> FindOtherWriteAsync()
     {
@@ -148,7 +149,8 @@ internal sealed class EtcdRestore(
         }
         while (page.HasMore);
 
-        // An attempt passes the file's revision only when a lease expires, and it writes the other keys before that.
+        // An earlier attempt can pass the file's revision only when a lease expires, and by then it has written all
+        // keys without a lease.
         return page.Revision > snapshot.Revision && withoutLease < snapshot.KeysWithoutLease
             ? $"it is at revision {page.Revision}, after the file's {snapshot.Revision}, and lacks keys of the file"
             : null;

@@ -7,8 +7,9 @@ using Paxi.Node.Export;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// <c>bump-revision</c> for wpaxos. The fence floor (the lower bound of fencing tokens) affects only locks without a
-/// record, and all replicas must execute a write identically, so this command rewrites the other locks.
+/// Runs <c>bump-revision</c> for wpaxos. It raises the <see cref="ClusterFloors"/>, and then rewrites the record of
+/// each existing lock. The floor of fencing tokens affects only locks without a record, and all replicas must execute a
+/// write identically, so the existing records need writes of their own.
 /// </summary>
 internal sealed class FloorBump(
     CliContext context, StoreCall call, IClusterAccess cluster, ClusterProtocol protocol,
@@ -83,9 +84,9 @@ internal sealed class FloorBump(
             var locks = page.Entries
                 .Where(static entry => entry.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal))
                 .Select(static entry => new KeyLock(entry.Key[..^LockWrites.StateSuffix.Length]));
-            foreach (var some in locks.Chunk(LocksAtOnce))
+            foreach (var batch in locks.Chunk(LocksAtOnce))
             {
-                await Task.WhenAll(some.Select(keys => RaiseAsync(keys, floor)));
+                await Task.WhenAll(batch.Select(keys => RaiseLockAsync(keys, floor)));
             }
 
             if (!page.HasMore)
@@ -98,11 +99,11 @@ internal sealed class FloorBump(
     }
 
     /// <summary>A held lock stays held for its time to live, under a token that nobody has.</summary>
-    private async Task RaiseAsync(KeyLock keys, LockFloor floor)
+    private async Task RaiseLockAsync(KeyLock keys, LockFloor floor)
     {
         var record = await SendAsync(keys.ReadState(ReadMode.Log));
-        var min = floor.Of(record?.Fence ?? 0, DateTimeOffset.UtcNow);
-        for (var writes = 0; record?.Fence <= min; writes++)
+        var lowerBound = floor.Of(record?.Fence ?? 0, DateTimeOffset.UtcNow);
+        for (var writes = 0; record?.Fence <= lowerBound; writes++)
         {
             if (writes == MaxWrites)
             {
@@ -110,7 +111,7 @@ internal sealed class FloorBump(
                     $"the lock {keys.Name} keeps changing, so a client is still running"));
             }
 
-            record = await SendAsync(keys.Replace(record, record.Above(min)));
+            record = await SendAsync(keys.Replace(record, record.Above(lowerBound)));
         }
     }
 

@@ -18,7 +18,7 @@ internal enum FloorsObstacleKind
     Silence,
 }
 
-/// <summary>Why no replica of a protocol with floors has offered to raise them.</summary>
+/// <summary>The reason why <see cref="ClusterFloors"/> cannot be raised, although the protocol has them.</summary>
 internal sealed record FloorsObstacle(FloorsObstacleKind Kind, string Reason)
 {
     public string Error => $"the floors of revisions and fencing tokens cannot be raised: {Reason}";

@@ -81,9 +81,9 @@ internal static class ImportSubcommand
             locks = new LockImport(
                 command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation),
                 await preparation.BeforeImportAsync(call, keepsRevisions, cancellation));
-            if (!hasNoOrder && await markers.SetAsync(source.Needs) is { } unmarked)
+            if (!hasNoOrder && await markers.SetAsync(source.Needs) is { } markerFailure)
             {
-                throw StoreClient.Fault(unmarked);
+                throw StoreClient.Fault(markerFailure);
             }
 
             // In a cluster that is in use, the lock's holder still has this key, or has released it.
@@ -98,16 +98,16 @@ internal static class ImportSubcommand
             var keysAtOnce = protocol.KeysAtOnce(ExportSubcommands.KeysOfBatch);
             foreach (var batch in ExportSubcommands.Batches(source.Entries(), keysAtOnce))
             {
-                var skipped = Skipped();
-                var lasting = Array.FindAll(batch, static entry => !entry.IsLeased);
+                var skippedBefore = Skipped();
+                var unleased = Array.FindAll(batch, static entry => !entry.IsLeased);
                 Task[] writes =
                 [
-                    .. lasting.Where(entry => !LockImport.Takes(entry) && !IsOffset(entry))
+                    .. unleased.Where(entry => !LockImport.Takes(entry) && !IsOffset(entry))
                         .Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
                         .Select(puts => call.DoAsync<ConditionalResult>(new Conditional([], puts, []))),
-                    .. lasting.Where(LockImport.Takes).Select(entry => RequireAsync(locks.WriteAsync(entry))),
+                    .. unleased.Where(LockImport.Takes).Select(entry => RequireAsync(locks.WriteAsync(entry))),
                     .. batch.Where(static entry => entry.IsLeased).Select(WriteLeasedAsync).Select(RequireAsync),
-                    .. lasting.Where(IsOffset).Select(entry =>
+                    .. unleased.Where(IsOffset).Select(entry =>
                         call.DoAsync<ConditionalResult>(OffsetImport.CommandFor(entry, DateTimeOffset.UtcNow))),
                 ];
                 var all = Task.WhenAll(writes);
@@ -116,12 +116,12 @@ internal static class ImportSubcommand
                 // An unknown outcome is reported before a failure.
                 await (writes.FirstOrDefault(static write =>
                     write.Exception?.InnerException is PaxiUnknownOutcomeException) ?? all);
-                written += batch.Length - (Skipped() - skipped);
+                written += batch.Length - (Skipped() - skippedBefore);
             }
 
-            if (await markers.RemoveAsync() is { } marked)
+            if (await markers.RemoveAsync() is { } removalFailure)
             {
-                throw StoreClient.Fault(marked);
+                throw StoreClient.Fault(removalFailure);
             }
         }
         catch (PaxiException fault)
@@ -135,14 +135,14 @@ internal static class ImportSubcommand
             return Stopped(Outcome.Failed, $"the file was verified, but cannot be read again: {problem.Message}");
         }
 
-        return call.Done($"imported {written}{leases.Summary}{locks.Summary}", Write);
+        return call.Done($"imported {written}{leases.Summary}{locks.Summary}", WriteCounts);
 
         long Skipped() => (locks?.Skipped ?? 0) + (leases?.Skipped ?? 0);
 
         int Stopped(Outcome outcome, string? error) =>
-            call.Stopped(outcome, written, $"{summary.Keys} keys", error, Write);
+            call.Stopped(outcome, written, $"{summary.Keys} keys", error, WriteCounts);
 
-        void Write(Utf8JsonWriter json)
+        void WriteCounts(Utf8JsonWriter json)
         {
             json.WriteNumber("imported", written);
             json.WriteNumber("leased", summary.Leased);

@@ -7,8 +7,9 @@ using Paxi.Node.Export;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// Keeps a <see cref="RestoreMarker"/> in each Paxi.Persistence journal of a file until all keys are written. A query
-/// would otherwise treat the events that have not arrived yet as deleted.
+/// Marks the Paxi.Persistence journals of a file as incomplete during a restore or an import. Each has a
+/// <see cref="RestoreMarker"/> key until all keys are written. A query would otherwise treat the events that have not
+/// arrived yet as deleted.
 /// </summary>
 internal sealed class JournalMarkers(CliContext context, StoreCall call, CancellationToken cancellation)
 {

@@ -7,7 +7,7 @@ using Paxi.Node.Export;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// Writes the keys that had a lease. Each lease starts again with its full time to live and its ID, so a holder that
+/// Restores keys that had a lease. Each lease starts again with its full time to live and its ID, so a holder that
 /// still runs can renew it. A key that has another lease by now belongs to that lease's holder, and is not changed.
 /// </summary>
 /// <param name="assumed">The time to live of a lease for which the file has none, except for a lock.</param>
@@ -53,7 +53,7 @@ internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? 
             id = LeaseManager.NewId();
         }
 
-        // This returns the ID of a single key's lease unchanged.
+        // Without a total order, the ID encodes the time to live. An ID that already encodes it stays the same.
         return new(hasTotalOrder ? id : KeyLeases.NewId(timeToLive, id), timeToLive);
     }
 

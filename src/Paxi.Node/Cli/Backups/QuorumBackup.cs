@@ -11,7 +11,7 @@ namespace Paxi.Node.Cli;
 internal sealed class QuorumBackup(
     CliContext context, StoreCall call, IClusterAccess cluster, BackupFile target, CancellationToken cancellation)
 {
-    private const string WithoutQuorum =
+    private const string NoQuorumAdvice =
         "if the quorum is lost, use `paxi backup` with --read any (servers only), or stop a replica and use --data DIR";
 
     private ClusterProtocol _protocol = ClusterProtocol.TotalOrder;
@@ -47,14 +47,14 @@ internal sealed class QuorumBackup(
                 json.WriteNumber("revision", summary.Revision);
             });
         }
-        catch (InconsistentException weak)
+        catch (InconsistentException inconsistent)
         {
-            return call.NotDone(Outcome.Failed, "not written", weak.Message);
+            return call.NotDone(Outcome.Failed, "not written", inconsistent.Message);
         }
         catch (PaxiException fault) when (!cancellation.IsCancellationRequested && !_hasQuorum
             && fault.Reply.FailureKind is not (FailureKind.PermissionDenied or FailureKind.ClusterReplaced))
         {
-            return call.NotDone(fault.Reply with { Error = $"{fault.Reply.Error}; {WithoutQuorum}" });
+            return call.NotDone(fault.Reply with { Error = $"{fault.Reply.Error}; {NoQuorumAdvice}" });
         }
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {
@@ -95,18 +95,18 @@ internal sealed class QuorumBackup(
     private async Task<ExportSummary> SaveTransactionsAsync()
     {
         var requiresInstant = Consistency == BackupConsistency.Instant;
-        var lack = requiresInstant ? "the keys cannot be saved at one instant" : "transactions cannot be kept whole";
-        const string Weaker = "--consistency per-key accepts a file that may have part of a transaction";
+        var problem = requiresInstant ? "the keys cannot be saved at one instant" : "transactions cannot be kept whole";
+        const string PerKeyAdvice = "--consistency per-key accepts a file that may have part of a transaction";
         if (!_protocol.RecordsTransactions)
         {
-            throw new InconsistentException($"{lack}: the store has no revisions; {Weaker}");
+            throw new InconsistentException($"{problem}: the store has no revisions; {PerKeyAdvice}");
         }
 
         using var download = new TransactionalDownload(cluster, call.Client, First, call.Timeout, requiresInstant);
         if (await download.FetchAsync(cancellation) is { } obstacle)
         {
-            var advice = cluster.IsForwarded ? Weaker : $"{Weaker}; {WithoutQuorum}";
-            throw new InconsistentException($"{lack}: {obstacle}; {advice}");
+            var advice = cluster.IsForwarded ? PerKeyAdvice : $"{PerKeyAdvice}; {NoQuorumAdvice}";
+            throw new InconsistentException($"{problem}: {obstacle}; {advice}");
         }
 
         if (download.WhyNoInstant is { } reason)

@@ -29,7 +29,7 @@ internal sealed class ReplicaBackup(
             {
                 replay = await ReplayAsync(await JournalDownload.FetchAsync(settings, settings.Find(id), cancellation));
             }
-            catch (Exception problem) when (IsOfTheSource(problem) || problem is HttpRequestException)
+            catch (Exception problem) when (IsReadFailure(problem) || problem is HttpRequestException)
             {
                 problems.Add($"{id}: {(problem is JournalException ? problem.Message : ReplicaApi.Reason(problem))}");
                 continue;
@@ -61,7 +61,7 @@ internal sealed class ReplicaBackup(
             directory = FindJournal(data, id);
             replay = await ReplayAsync(await Task.Run(() => JournalCopy.Of(directory, cancellation), cancellation));
         }
-        catch (Exception problem) when (IsOfTheSource(problem))
+        catch (Exception problem) when (IsReadFailure(problem))
         {
             return call.NotDone(Outcome.Failed, "not written", $"{directory}: {problem.Message}");
         }
@@ -71,7 +71,7 @@ internal sealed class ReplicaBackup(
             : throw new UsageException($"--id {id}: {directory} belongs to replica {replay.Identity.Replica}");
     }
 
-    private static bool IsOfTheSource(Exception problem) =>
+    private static bool IsReadFailure(Exception problem) =>
         problem is IOException or UnauthorizedAccessException or JournalException;
 
     private string FindJournal(string data, ReplicaId? id)
@@ -87,10 +87,10 @@ internal sealed class ReplicaBackup(
                     + "choose one with --id");
         }
 
-        var written = target.Path is { } path ? Path.GetFullPath(path) : null;
-        for (var place = written; place is not null; place = Path.GetDirectoryName(place))
+        var targetPath = target.Path is { } path ? Path.GetFullPath(path) : null;
+        for (var ancestor = targetPath; ancestor is not null; ancestor = Path.GetDirectoryName(ancestor))
         {
-            if (Files.AreSame(place, Path.TrimEndingDirectorySeparator(directory)))
+            if (Files.AreSame(ancestor, Path.TrimEndingDirectorySeparator(directory)))
             {
                 throw new UsageException($"FILE must be outside of {directory}, which a backup never changes");
             }

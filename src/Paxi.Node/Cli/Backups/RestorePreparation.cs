@@ -7,34 +7,45 @@ using Paxi.Node.HttpCommon;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// Prepares a restore or an import, before the first key is written. It checks the file against the cluster, and moves
-/// the revisions and fencing tokens above those of the old cluster, or fails.
+/// Prepares a restore or an import, before the first key is written. Clients may remember revisions and fencing tokens
+/// of the cluster that the file came from, so this cluster must issue higher ones. This class checks that the file fits
+/// the cluster, and then raises those numbers, or fails.
 /// </summary>
+/// <remarks>
+/// With a total order, the store has one revision, which <see cref="RevisionBump"/> raises. In wpaxos, each key has its
+/// own revision, so the cluster's floors are raised: the lower bounds of all new revisions and fencing tokens.
+/// </remarks>
 internal sealed class RestorePreparation(
     CliContext context, IClusterAccess cluster, ClusterProtocol protocol, ExportSummary summary, ExportNeeds needs)
 {
-    /// <summary>Whether <see cref="BeforeImportAsync"/> has found that the import is a restore.</summary>
+    /// <summary>Whether <see cref="BeforeImportAsync"/> has found a new, empty cluster, as for a restore.</summary>
     public bool IsIntoNewCluster { get; private set; }
 
+    /// <summary>When the backup ended, in microseconds since 1970; null if the file does not say.</summary>
     private long? SavedAt => summary.Origin?.Time;
 
     private long SavedRevision => Math.Max(summary.Revision, summary.Origin?.Revision ?? 0);
 
-    /// <summary>The bound on old fencing tokens, which may be revisions. Saved locks are raised separately.</summary>
+    /// <summary>
+    /// The bound on the old cluster's fencing tokens, which may be revisions. The tokens of the locks in the file are
+    /// raised separately (<see cref="LockFloor"/>).
+    /// </summary>
     private long SavedFence => Math.Max(summary.Revision, summary.Origin?.Fence ?? 0);
 
-    private long Revision => Aged(SavedRevision);
+    /// <summary>The revision that the old cluster may have reached by now.</summary>
+    private long OldRevision => EstimateCurrent(SavedRevision);
 
-    private long Fence => Aged(SavedFence);
+    /// <summary>The fencing token that the old cluster may have reached by now.</summary>
+    private long OldFence => EstimateCurrent(SavedFence);
 
     /// <summary>Checks that the cluster can store every key as it was saved.</summary>
     /// <param name="timeToLive">The user's choice for leases that have none in the file.</param>
     /// <exception cref="PaxiFailedException">It cannot.</exception>
     public void CheckFile(TimeSpan? timeToLive)
     {
-        if (needs.WhyTotalOrder is { } excess && !protocol.HasTotalOrder)
+        if (needs.WhyTotalOrder is { } sizeProblem && !protocol.HasTotalOrder)
         {
-            throw Failed(excess);
+            throw Failed(sizeProblem);
         }
 
         RequireLeases(areSupported: !protocol.LacksRevisions);
@@ -45,6 +56,7 @@ internal sealed class RestorePreparation(
         }
     }
 
+    /// <summary>Checks the quota, reports a different placement, and raises the revisions and fencing tokens.</summary>
     /// <returns>The lower bound for the tokens of restored locks; null if the protocol has a total order.</returns>
     /// <exception cref="PaxiFailedException">The restore must not proceed.</exception>
     public async Task<LockFloor?> BeforeRestoreAsync(
@@ -55,16 +67,16 @@ internal sealed class RestorePreparation(
         placement?.ReportDifferences(context.Error, floors?.Newest?.Placement?.ToPlacement());
         if (!protocol.HasTotalOrder)
         {
-            return await RaiseAsync(call, floors, cancellation);
+            return await RaiseFloorsAsync(call, floors, cancellation);
         }
 
-        await BumpAsync(call, cancellation);
+        await BumpRevisionAsync(call, cancellation);
         return null;
     }
 
     /// <summary>
-    /// An import is a restore only for an empty cluster. Raising the revisions of any other one would disturb the
-    /// watches of other applications, so the user must decide if they are lower than the file's.
+    /// Treats an import into a new, empty cluster as a restore. Raising the revisions of any other cluster would
+    /// disturb the watches of other applications, so the user must decide if they are lower than the file's.
     /// </summary>
     /// <param name="keepsRevisions">Whether the user accepts lower revisions and fencing tokens.</param>
     /// <returns>The lower bound for the tokens of imported locks; null if the protocol has a total order.</returns>
@@ -86,17 +98,18 @@ internal sealed class RestorePreparation(
             {
                 throw Failed("this cluster may issue lower revisions or fencing tokens than the file's cluster did. "
                     + "If clients keep those numbers, first run "
-                    + $"`paxi bump-revision --above {Math.Max(Revision, Fence)}`, which ends the watches and locks of "
-                    + "all applications. Otherwise pass --keep-revisions");
+                    + $"`paxi bump-revision --above {Math.Max(OldRevision, OldFence)}`, which ends the watches and "
+                    + "locks of all applications. Otherwise pass --keep-revisions");
             }
         }
 
-        return protocol.HasTotalOrder ? null : WithoutFloors();
+        return protocol.HasTotalOrder ? null : LockFloorFromClock();
     }
 
     private async Task<(bool IsNew, bool IsBehind)> CompareRevisionAsync(StoreCall call, CancellationToken cancellation)
     {
-        // Here the tokens are revisions, and those of a file with an origin have followed the clock.
+        // With a total order, fencing tokens are revisions. A file that has a time is from wpaxos, whose tokens follow
+        // the clock, so that time counts too.
         var highest = Math.Max(Math.Max(SavedRevision, SavedFence), SavedAt ?? 0);
         var status = await call.DoAsync<StoreStatus>(new GetStoreStatus());
         var isBehind = status.Revision < highest;
@@ -104,12 +117,12 @@ internal sealed class RestorePreparation(
         return (isNew, !isNew && isBehind && !await ClusterProtocol.HasRevisionsOffAsync(call, cluster, cancellation));
     }
 
-    /// <summary>Each key counts by itself, so only the floors can show that another cluster is not behind.</summary>
+    /// <summary>Each key has its own revisions, so only the floors can show that this cluster is not behind.</summary>
     private async Task<(bool IsNew, bool IsBehind)> CompareFloorsAsync(StoreCall call, CancellationToken cancellation)
     {
         var isNew = await IsEmptyAsync(call);
-        var isOwnFile = summary.Origin?.Cluster is { } id && id == (call.Client as PaxiClient)?.ClusterId;
-        if (isNew || isOwnFile || (SavedRevision, SavedFence) is (0, 0))
+        var isFromThisCluster = summary.Origin?.Cluster is { } id && id == (call.Client as PaxiClient)?.ClusterId;
+        if (isNew || isFromThisCluster || (SavedRevision, SavedFence) is (0, 0))
         {
             return (isNew, false);
         }
@@ -124,8 +137,8 @@ internal sealed class RestorePreparation(
     {
         try
         {
-            var first = new Scan(KeyRange.All) { Limit = 1, KeysOnly = true, Mode = ReadMode.Any };
-            return (await call.ScanAsync(first)).Entries.Count == 0;
+            var firstKey = new Scan(KeyRange.All) { Limit = 1, KeysOnly = true, Mode = ReadMode.Any };
+            return (await call.ScanAsync(firstKey)).Entries.Count == 0;
         }
         catch (PaxiException fault) when (fault.Reply is { Store: StoreRefusal }
             or { FailureKind: FailureKind.PermissionDenied or FailureKind.Unsupported or FailureKind.Invalid })
@@ -146,7 +159,7 @@ internal sealed class RestorePreparation(
             return null;
         }
 
-        // The file may name another protocol without a total order than the one that runs.
+        // The configuration may name another protocol without a total order than the one that runs.
         await cluster.FollowVotersAsync(cancellation);
         var floors = await ClusterFloors.ReadAsync(cluster, cancellation);
         if (floors.Obstacle is not { } obstacle)
@@ -157,23 +170,25 @@ internal sealed class RestorePreparation(
         return protocol.HasFloors ? throw Failed(obstacle.Error) : null;
     }
 
-    private long Aged(long saved) => ClockFloor.Aged(saved, SavedAt, DateTimeOffset.UtcNow);
+    /// <summary>Estimates how far the old cluster may have advanced a number since the backup.</summary>
+    private long EstimateCurrent(long saved) => ClockFloor.Aged(saved, SavedAt, DateTimeOffset.UtcNow);
 
     /// <summary>
-    /// Without a floor in the cluster, tokens follow the holders' clocks. A lock that was moved a day ahead would lose
-    /// that protection, and go back when its key is deleted.
+    /// The bound for locks if no floor is raised: the current time, without the day that <see cref="ClockFloor"/> adds.
+    /// Fencing tokens then follow the holders' clocks. A lock that was moved a day ahead would lose that protection,
+    /// because its token would go back when its key is deleted.
     /// </summary>
-    private LockFloor WithoutFloors() => new(ClockFloor.Microseconds(DateTimeOffset.UtcNow), SavedAt);
+    private LockFloor LockFloorFromClock() => new(ClockFloor.Microseconds(DateTimeOffset.UtcNow), SavedAt);
 
-    private async Task BumpAsync(StoreCall call, CancellationToken cancellation)
+    private async Task BumpRevisionAsync(StoreCall call, CancellationToken cancellation)
     {
-        var reply = await RevisionBump.BeforeRestoreAsync(context, call, Math.Max(Revision, Fence), cancellation);
+        var reply = await RevisionBump.BeforeRestoreAsync(context, call, Math.Max(OldRevision, OldFence), cancellation);
         if (reply.Outcome == Outcome.Done)
         {
             return;
         }
 
-        // Such a store issues no revisions or fencing tokens that could repeat.
+        // A store with revisions turned off issues no revisions or fencing tokens that could repeat.
         if (reply.Store is StoreRefusal && await ClusterProtocol.HasRevisionsOffAsync(call, cluster, cancellation))
         {
             RequireLeases(areSupported: false);
@@ -183,17 +198,19 @@ internal sealed class RestorePreparation(
         throw NotRaised(reply.Error, reply.FailureKind);
     }
 
-    private async Task<LockFloor> RaiseAsync(StoreCall call, ClusterFloors? floors, CancellationToken cancellation)
+    private async Task<LockFloor> RaiseFloorsAsync(
+        StoreCall call, ClusterFloors? floors, CancellationToken cancellation)
     {
         if (floors is null)
         {
             RevisionBump.WarnWithoutFloor(Warn, protocol);
-            return WithoutFloors();
+            return LockFloorFromClock();
         }
 
         try
         {
-            return new((await floors.RaiseAsync(context, Revision, Fence, call.Timeout, cancellation)).Fence, SavedAt);
+            return new(
+                (await floors.RaiseAsync(context, OldRevision, OldFence, call.Timeout, cancellation)).Fence, SavedAt);
         }
         catch (PaxiUnknownOutcomeException unconfirmed)
         {
@@ -205,7 +222,7 @@ internal sealed class RestorePreparation(
         }
     }
 
-    /// <summary>Whether or not the numbers have risen, no key was written.</summary>
+    /// <summary>Reports a definite failure: whether or not the numbers have risen, no key was written.</summary>
     private static PaxiFailedException NotRaised(string? reason, FailureKind? kind)
     {
         var advice = kind == FailureKind.PermissionDenied

@@ -55,11 +55,11 @@ internal static class RestoreQuota
 
         // A user who may write only some keys cannot read the quota. The replicas still enforce it.
         var quotas = await ClusterQuotas.ReadAsync(cluster, cancellation);
-        if (quotas.MinBy(static one => one.Quota) is { } min && bytes > min.Quota)
+        if (quotas.MinBy(static one => one.Quota) is { } smallest && bytes > smallest.Quota)
         {
             throw new PaxiFailedException(Replies.Failed(
                 $"the file needs {StoreQuota.Format(bytes)} with the overhead of its keys, and the quota of "
-                + $"{min.Id} is {StoreQuota.Format(min.Quota)}; raise it with `paxi quota SIZE`, to at least "
+                + $"{smallest.Id} is {StoreQuota.Format(smallest.Quota)}; raise it with `paxi quota SIZE`, to at least "
                 + $"{(bytes >> 20) + 1}m"));
         }
     }

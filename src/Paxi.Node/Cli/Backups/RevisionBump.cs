@@ -5,7 +5,8 @@ using Paxi.Node.Backups;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// Moves the revision to the <see cref="ClockFloor"/>: <c>bump-revision</c>, and the first step of <c>restore</c>.
+/// Raises the store's revision to the <see cref="ClockFloor"/>, so that no revision is issued twice after older data
+/// was put back. This is the subcommand <c>bump-revision</c>, and the first step of <c>restore</c>.
 /// </summary>
 internal static class RevisionBump
 {

@@ -13,7 +13,10 @@ using Paxi.Node.Export;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>Runs a <see cref="TransactionalBackup"/> over Akka.Remote, which every replica serves.</summary>
+/// <summary>
+/// Downloads the keys of a wpaxos cluster without splitting a transaction. <see cref="TransactionalBackup"/> decides
+/// which requests to send, and this class sends them over Akka.Remote, which every replica serves.
+/// </summary>
 /// <param name="client">Connected already. Only the replicas of its cluster take part.</param>
 /// <param name="first">The replica that should send the values; null for the nearest.</param>
 /// <param name="timeout">Limits the wait for a quorum, and extends that for a connection and an answer.</param>
@@ -48,21 +51,22 @@ internal sealed class TransactionalDownload(
         BackupCall[] lastCalls = [];
         try
         {
-            var withoutQuorum = Stopwatch.StartNew();
+            var sinceQuorum = Stopwatch.StartNew();
             foreach (var round in _backup.Rounds())
             {
-                // These steps follow a successful wait. A copy takes as long as its data needs.
+                // These steps begin only after a quorum has answered. The timeout starts again, because a copy takes as
+                // long as its data needs.
                 if (round.Calls.Any(static call => call.Request.Step is BackupStep.Cut or BackupStep.List
                     or BackupStep.Read))
                 {
-                    withoutQuorum.Restart();
+                    sinceQuorum.Restart();
                 }
-                else if (round.Delay > TimeSpan.Zero && withoutQuorum.Elapsed > timeout)
+                else if (round.Delay > TimeSpan.Zero && sinceQuorum.Elapsed > timeout)
                 {
                     return _backup.Failure?.Reason ?? "writes remained undecided until --timeout had passed";
                 }
 
-                var left = timeout - withoutQuorum.Elapsed;
+                var left = timeout - sinceQuorum.Elapsed;
                 await Task.Delay(left > TimeSpan.Zero && left < round.Delay ? left.Value : round.Delay, cancellation);
                 lastCalls = round.Calls;
                 await Task.WhenAll(round.Calls.Select(call => CallAsync(channel, call, cancellation)));

@@ -28,7 +28,7 @@ internal static class EtcdPort
     private const int ReadAheadBytes = 64 << 10;
 
     /// <summary>A peer that is silent for this long is probed, and has the same time to answer.</summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan KeepAliveTime = TimeSpan.FromSeconds(30);
 
     public static void Tune(SocketTransportOptions sockets)
     {
@@ -61,7 +61,7 @@ internal static class EtcdPort
         limits.Http2.MaxStreamsPerConnection = MaxCallsPerConnection;
         limits.Http2.InitialStreamWindowSize = Dispatcher.StreamWindowBytes;
         limits.Http2.InitialConnectionWindowSize = ConnectionWindowBytes;
-        (limits.Http2.KeepAlivePingDelay, limits.Http2.KeepAlivePingTimeout) = (Silence, Silence);
+        (limits.Http2.KeepAlivePingDelay, limits.Http2.KeepAlivePingTimeout) = (KeepAliveTime, KeepAliveTime);
         kestrel.Listen(address, endpoint =>
         {
             RestServer.Listen(endpoint, HttpProtocols.Http1AndHttp2, security);
@@ -81,7 +81,7 @@ internal static class EtcdPort
             var socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
             socket?.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             socket?.SetSocketOption(
-                SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, (int)Silence.TotalSeconds);
+                SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, (int)KeepAliveTime.TotalSeconds);
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
         {
