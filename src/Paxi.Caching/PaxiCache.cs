@@ -126,7 +126,7 @@ internal sealed class PaxiCache : IDistributedCache
             var put = new Put(keys.Expiry, expiry.ToBytes()) { Lease = lease, WantsPrevious = true };
             await ReplaceAsync(put, new Put(keys.Value, value) { Lease = lease }, token).ConfigureAwait(false);
         }
-        catch (PaxiFailedException fault) when (HasEnded(fault))
+        catch (PaxiFailedException fault) when (IsLeaseGone(fault))
         {
             // The new entry expired before it was written. The old entry must still be removed.
             await RemoveAsync(key, token).ConfigureAwait(false);
@@ -155,7 +155,8 @@ internal sealed class PaxiCache : IDistributedCache
 
     private static DeleteRange DeleteExpiry(Keys keys) => new(KeyRange.Of(keys.Expiry)) { WantsPrevious = true };
 
-    private static bool HasEnded(PaxiFailedException fault) => fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoSuchLease };
+    private static bool IsLeaseGone(PaxiFailedException fault) =>
+        fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoSuchLease };
 
     private Task<bool> HasKeyLogsAsync(CancellationToken token) => StoreClient.Of(_client).HasKeyLogsAsync(token);
 
@@ -219,7 +220,7 @@ internal sealed class PaxiCache : IDistributedCache
             await RevokeAsync(moved.Succeeded ? stored.Lease : last, token).ConfigureAwait(false);
             return true;
         }
-        catch (PaxiFailedException fault) when (HasEnded(fault))
+        catch (PaxiFailedException fault) when (IsLeaseGone(fault))
         {
             return false;
         }

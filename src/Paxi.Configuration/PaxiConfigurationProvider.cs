@@ -8,11 +8,10 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Configuration;
 
-// The provider scans again after a compaction or a reset, and reports a reset to OnError.
-
 /// <summary>
 /// Loads configuration by scanning the prefix at one revision and watching it from the next, so the data is always a
 /// consistent snapshot. Per-object protocols have no store-wide revision, so there it merges changes key by key.
+/// It scans again after a compaction or a reset, and reports a reset to <c>OnError</c>.
 /// </summary>
 internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) : ConfigurationProvider, IDisposable
 {
@@ -35,7 +34,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     /// <summary>The keys at a revision of the store. While that is 0, <see cref="_keys"/> has the keys.</summary>
     private Dictionary<string, StoreEntry> _entries = [];
     private long _revision;
-    private PaxiClient? _own;
+    private PaxiClient? _ownClient;
     private int _isFollowing;
 
     public override void Load()
@@ -89,14 +88,14 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
 
     public override string ToString() => $"{nameof(PaxiConfigurationProvider)} for '{_prefix}'";
 
-    private static TimeSpan Longer(TimeSpan pause) => pause * 2 < MaxPause ? pause * 2 : MaxPause;
+    private static TimeSpan Doubled(TimeSpan pause) => pause * 2 < MaxPause ? pause * 2 : MaxPause;
 
     private IPaxiClient Connect()
     {
         lock (_gate)
         {
             _disposed.Token.ThrowIfCancellationRequested();
-            return source.Client ?? (_own ??= source.Connection!.Connect(_loggers));
+            return source.Client ?? (_ownClient ??= source.Connection!.Connect(_loggers));
         }
     }
 
@@ -105,7 +104,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         PaxiClient? own;
         lock (_gate)
         {
-            (own, _own) = (_own, null);
+            (own, _ownClient) = (_ownClient, null);
         }
 
         own?.Dispose();
@@ -123,7 +122,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
                 {
                     var scanned = await ScanAsync(client, Timeout.InfiniteTimeSpan, disposed).ConfigureAwait(false);
                     revision = scanned.Revision;
-                    Announce(Publish());
+                    ReloadIf(Publish());
                     ReportIfLocal(scanned);
                 }
 
@@ -145,7 +144,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
                     }
 
                     waiting.AddRange(batch.Changes);
-                    Announce(Apply(waiting, batch.Revision));
+                    ReloadIf(Apply(waiting, batch.Revision));
                     pause = batch.Changes.Count > 0 ? FirstPause : pause;
                 }
             }
@@ -159,7 +158,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
             }
 
             await Task.Delay(pause, disposed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            pause = Longer(pause);
+            pause = Doubled(pause);
         }
     }
 
@@ -196,7 +195,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
 
                 isFirst = false;
 
-                Announce(Publish());
+                ReloadIf(Publish());
                 progressed();
             }
         }
@@ -212,12 +211,12 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     {
         await foreach (var _ in gaps.ReadAllAsync(ended).ConfigureAwait(false))
         {
-            for (var pause = FirstPause; ; pause = Longer(pause))
+            for (var pause = FirstPause; ; pause = Doubled(pause))
             {
                 try
                 {
                     var scanned = await ScanAsync(client, Timeout.InfiniteTimeSpan, ended).ConfigureAwait(false);
-                    Announce(Publish());
+                    ReloadIf(Publish());
                     if (scanned.Obstacle is null)
                     {
                         break;
@@ -270,7 +269,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
 
     private async Task<Scanned> ScanCompletelyAsync(IPaxiClient client, CancellationToken cancellation)
     {
-        var (before, number) = BeginScan();
+        var (startRevision, number) = BeginScan();
         var (entries, revision) = await ReadAsync(client, ReadMode.Log, cancellation).ConfigureAwait(false);
         lock (_gate)
         {
@@ -279,7 +278,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
                 _keys.MergeComplete(number, entries);
                 entries = [];
             }
-            else if (revision >= before && revision < _revision)
+            else if (revision >= startRevision && revision < _revision)
             {
                 // The watch has overtaken a scan that the application asked for. In contrast, a scan that is older than
                 // the revision known at its start means that the store was reset, and is applied.
@@ -294,10 +293,10 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     /// <summary>Merges one replica's copy into the keys. False if it cannot be read, or has a total order.</summary>
     private async Task<bool> ScanLocallyAsync(IPaxiClient client, CancellationToken cancellation)
     {
-        var (before, number) = BeginScan();
+        var (startRevision, number) = BeginScan();
         try
         {
-            if (before != 0
+            if (startRevision != 0
                 || await ReadAsync(client, ReadMode.Any, cancellation).ConfigureAwait(false) is not (var entries, 0))
             {
                 return false;
@@ -401,14 +400,14 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
                 data.TryAdd(entry.Key[_prefix.Length..].Replace('/', ':'), entry.Text);
             }
 
-            var before = Data;
+            var previous = Data;
             Data = data;
-            return data.Count != before.Count
-                || data.Any(pair => !before.TryGetValue(pair.Key, out var value) || value != pair.Value);
+            return data.Count != previous.Count
+                || data.Any(pair => !previous.TryGetValue(pair.Key, out var value) || value != pair.Value);
         }
     }
 
-    private void Announce(bool hasChanged)
+    private void ReloadIf(bool hasChanged)
     {
         try
         {

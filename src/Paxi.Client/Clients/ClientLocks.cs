@@ -60,14 +60,14 @@ internal static class ClientLocks
     }
 
     private static async Task<T> ChooseAsync<T>(
-        StoreClient store, Func<Task<T>> onLeases, Func<KeyLockClient, Task<T>> inKeys)
+        StoreClient store, Func<Task<T>> withQueue, Func<KeyLockClient, Task<T>> withSingleKey)
     {
         var keys = KeyLockClient.Of(store);
         if (keys.IsNeeded != true)
         {
             try
             {
-                return await onLeases().ConfigureAwait(false);
+                return await withQueue().ConfigureAwait(false);
             }
             catch (StoreRefusedException refusal) when (refusal.Fault == StoreFault.NoOrder)
             {
@@ -75,7 +75,7 @@ internal static class ClientLocks
             }
         }
 
-        return await inKeys(keys).ConfigureAwait(false);
+        return await withSingleKey(keys).ConfigureAwait(false);
     }
 
     private static string Checked(string name)

@@ -7,7 +7,8 @@ using Paxi.Actors.Remoting;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// Finds the members of a client's cluster, and sends its parent a <see cref="MemberList"/> whenever they change.
+/// Finds the members of a client's cluster, and sends its parent a <see cref="MemberList"/> whenever they change. A
+/// contact point is an address that the client was given. These are the steps:
 /// <code>
 ///   Resolve    A handshake at a contact point gives the address that its replica announces.
 ///   Bypass     If the same process answers at that address, the client connects there. Otherwise it uses a
@@ -67,7 +68,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     private readonly Dictionary<Address, ChannelConnection> _channels = [];
 
     /// <summary>The replicas that are still to be asked in this refresh.</summary>
-    private Queue<Address> _sources = new();
+    private Queue<Address> _replicasToAsk = new();
 
     /// <summary>The list last sent to the client. It is empty while the first commands wait for it.</summary>
     private ImmutableArray<Member> _listed;
@@ -154,7 +155,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
                 OnChannelClosed(closed.Connection);
                 break;
             case ExplorationDue:
-                Explore();
+                OpenMoreChannels();
                 break;
             case VerifyDue:
                 Candidates.ToList().ForEach(Verify);
@@ -163,15 +164,15 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
                 Resolve(due.Contact);
                 break;
             case AdoptDue due when _pending.ContainsKey(due.Contact):
-                Adopt(due.Contact);
+                UseAnnouncedAddress(due.Contact);
                 break;
             case StartupOver:
-                _pending.Keys.ToList().ForEach(Adopt);
+                _pending.Keys.ToList().ForEach(UseAnnouncedAddress);
                 break;
         }
 
         Publish(isOverdue: message is StartupOver);
-        if (!IsDescribing && _sources.TryDequeue(out var source))
+        if (!IsDescribing && _replicasToAsk.TryDequeue(out var source))
         {
             Describe(source, OnDescribed);
         }
@@ -189,7 +190,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     {
         var members = _table.List();
         _pin.Replicas = [.. members.Select(static member => member.Address)];
-        var isSearching = _sources.Count > 0 || _running.Count > 0;
+        var isSearching = _replicasToAsk.Count > 0 || _running.Count > 0;
         if (_listed.IsEmpty ? isOverdue || !isSearching : !members.SequenceEqual(_listed))
         {
             _listed = members;
@@ -202,7 +203,8 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     {
         // The replica in use has a connection already, and is not cut off while it serves the client.
         List<Address> listed = [.. _table.List().Select(static member => member.Address)];
-        _sources = new Queue<Address>(listed.OrderBy(address => address != inUse).Union(_table.ConfiguredAddresses));
+        _replicasToAsk =
+            new Queue<Address>(listed.OrderBy(address => address != inUse).Union(_table.ConfiguredAddresses));
         var isOutside = _options.LearnsMembers && !_isOnClusterNetwork;
         _contacts.Where(one => isOutside || !listed.Contains(_table.AddressOf(one))).ToList().ForEach(Resolve);
 
@@ -274,7 +276,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     private bool IsIdle(Address address) => !_running.Any(request => request.Address == address);
 
     /// <summary>It never gives up, because a balancer may offer another replica only after the first fails.</summary>
-    private void Explore()
+    private void OpenMoreChannels()
     {
         var limit = _listed.Length > 1 && _failures == 0 ? MaxRelaxedExplorationDelay : MaxExplorationDelay;
         _explorationDelay = 2 * _explorationDelay < limit ? 2 * _explorationDelay : limit;
@@ -304,7 +306,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         _pending[contact] = (name, answer);
         if (MemberTable.HaveSameEndpoint(name, contact))
         {
-            Adopt(contact);
+            UseAnnouncedAddress(contact);
             OnAnnouncedAddressReached();
         }
         else if (_options.LearnsMembers && !answer.IsDenied)
@@ -321,11 +323,11 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         }
         else
         {
-            Adopt(contact);
+            UseAnnouncedAddress(contact);
         }
     }
 
-    private void Adopt(Address contact)
+    private void UseAnnouncedAddress(Address contact)
     {
         var (name, answer) = _pending[contact];
         _pending.Remove(contact);
@@ -333,9 +335,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         _table.SetName(contact, name);
         _table.AddRoundTrip(name, answer.RoundTrip);
         var source = _table.AddressOf(contact);
-        if (_table.Info is null && !answer.IsDenied && !_sources.Contains(source))
+        if (_table.Info is null && !answer.IsDenied && !_replicasToAsk.Contains(source))
         {
-            _sources.Enqueue(source);
+            _replicasToAsk.Enqueue(source);
         }
         else if (_table.IsUnannounced(name) && !answer.IsDenied)
         {
@@ -366,7 +368,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     {
         if (direct?.Uid == atContact.Uid)
         {
-            Accept(name, direct);
+            MarkVerified(name, direct);
             OnAnnouncedAddressReached();
         }
         else
@@ -374,7 +376,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
             _table.SetVerified(name, false);
         }
 
-        _pending.Keys.Where(contact => _pending[contact].Name == name).ToList().ForEach(Adopt);
+        _pending.Keys.Where(contact => _pending[contact].Name == name).ToList().ForEach(UseAnnouncedAddress);
     }
 
     private void OnAnnouncedAddressReached()
@@ -395,7 +397,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
         // A removed replica no longer learns of changes, so the next one is asked too.
         var isCurrent = LearnFromVoter(info);
-        if (isCurrent || _sources.Count == 0)
+        if (isCurrent || _replicasToAsk.Count == 0)
         {
             EndRefresh(isCurrent);
         }
@@ -403,7 +405,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
     private void EndRefresh(bool isCurrent)
     {
-        _sources.Clear();
+        _replicasToAsk.Clear();
         Timers.Cancel(nameof(RefreshOverdue));
         _pin.Fallback = isCurrent ? [] : [.. _table.ConfiguredAddresses.Distinct()];
         _failures = isCurrent ? 0 : Math.Min(_failures + 1, MaxQuickRetries);
@@ -424,7 +426,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         {
             if (answer is not null)
             {
-                Accept(address, answer);
+                MarkVerified(address, answer);
                 OnMeasured(address, answer.RoundTrip);
             }
         });
@@ -444,7 +446,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         }
     }
 
-    private void Accept(Address address, HandshakeAnswer answer)
+    private void MarkVerified(Address address, HandshakeAnswer answer)
     {
         _table.SetVerified(address, true);
         if (answer.Ids.Cluster is 0 || _pin is { IsOpen: false, Id: 0 })

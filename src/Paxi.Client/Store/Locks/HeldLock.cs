@@ -3,15 +3,18 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>A held lock or leadership. It has its own lease, so revoking that lease always removes its key.</summary>
+/// <summary>
+/// A held lock or leadership on a protocol with a total order: the first key in the lock's queue
+/// (<see cref="LockKeys"/>). It has its own lease, so revoking that lease always removes its key.
+/// </summary>
 internal sealed class HeldLock : IClientLock
 {
     private readonly StoreClient _store;
     private readonly HeldLease _lease;
-    private long _written;
+    private long _modRevision;
 
     private HeldLock(StoreClient store, string name, HeldLease lease, StoreEntry own) =>
-        (_store, Name, _lease, Key, Fence, _written) =
+        (_store, Name, _lease, Key, Fence, _modRevision) =
             (store, name, lease, own.Key, own.CreateRevision, own.ModRevision);
 
     public string Name { get; }
@@ -75,13 +78,13 @@ internal sealed class HeldLock : IClientLock
                 // The condition is on the last write and not on the fence, so that a late duplicate cannot undo a newer
                 // value.
                 var write = new Conditional(
-                    [Condition.ModifiedAt(Key, Volatile.Read(ref _written))], [put], [new Scan(KeyRange.Of(Key))]);
+                    [Condition.ModifiedAt(Key, Volatile.Read(ref _modRevision))], [put], [new Scan(KeyRange.Of(Key))]);
                 var result = await _store
                     .DoWithRetriesAsync<ConditionalResult>(write, ended.Token, reply => unknownOutcome = reply)
                     .ConfigureAwait(false);
                 if (result.Succeeded)
                 {
-                    Volatile.Write(ref _written, result.Revision);
+                    Volatile.Write(ref _modRevision, result.Revision);
                     return;
                 }
 
@@ -91,7 +94,7 @@ internal sealed class HeldLock : IClientLock
                     throw Deposed();
                 }
 
-                Volatile.Write(ref _written, entry.ModRevision);
+                Volatile.Write(ref _modRevision, entry.ModRevision);
                 if (entry.Value.Span.SequenceEqual(put.Value.Span))
                 {
                     return;
@@ -151,7 +154,7 @@ internal sealed class HeldLock : IClientLock
             if (position.IsFirst)
             {
                 held = new HeldLock(store, name, lease, position.Own);
-                StoreClient.Detach(() => held.GuardAsync(lockKeys, position.Revision));
+                StoreClient.Detach(() => held.WatchForLossAsync(lockKeys, position.Revision));
             }
 
             return held;
@@ -215,7 +218,7 @@ internal sealed class HeldLock : IClientLock
         StoreRefusedException.Of(StoreFault.NoSuchKey, $"'{Key}' is no longer the leader of '{Name}'");
 
     /// <summary>Watches the key, and reports the lock as lost when the watch ends for any reason.</summary>
-    private async Task GuardAsync(LockKeys lockKeys, long revision)
+    private async Task WatchForLossAsync(LockKeys lockKeys, long revision)
     {
         var lost = Lost;
         try
