@@ -12,24 +12,24 @@ namespace Paxi.Protocols.Common;
 internal sealed class DirtyKeys(IStateMachine machine)
 {
     private readonly IObjectStateMachine? _machine = machine as IObjectStateMachine;
-    private readonly Dictionary<ObjectKey, long> _last = [];
+    private readonly Dictionary<ObjectKey, long> _lastSlotByKey = [];
     private readonly Queue<(long Slot, ObjectKey Key)> _added = new();
     private readonly List<ObjectKey> _objects = [];
 
     /// <summary>Up to this slot there may be a command for any object.</summary>
-    private long _unnamed;
+    private long _allDirtyUpTo;
 
     /// <summary>Records the batch in that slot.</summary>
     public void Add(long slot, Batch batch)
     {
-        if (!TryList(batch))
+        if (!TryListObjects(batch))
         {
-            _unnamed = Math.Max(_unnamed, slot);
+            _allDirtyUpTo = Math.Max(_allDirtyUpTo, slot);
         }
 
         foreach (var key in _objects)
         {
-            _last[key] = Math.Max(slot, _last.GetValueOrDefault(key));
+            _lastSlotByKey[key] = Math.Max(slot, _lastSlotByKey.GetValueOrDefault(key));
             _added.Enqueue((slot, key));
         }
     }
@@ -40,19 +40,20 @@ internal sealed class DirtyKeys(IStateMachine machine)
         while (_added.TryPeek(out var first) && first.Slot <= decided)
         {
             _added.Dequeue();
-            if (_last.GetValueOrDefault(first.Key) <= decided)
+            if (_lastSlotByKey.GetValueOrDefault(first.Key) <= decided)
             {
-                _last.Remove(first.Key);
+                _lastSlotByKey.Remove(first.Key);
             }
         }
     }
 
     /// <summary>Whether a command above the decided slots accesses any object that these reads access.</summary>
     public bool Touch(Batch reads, long decided) =>
-        _unnamed > decided
-        || (_last.Count > 0 && (!TryList(reads) || _objects.Exists(key => _last.GetValueOrDefault(key) > decided)));
+        _allDirtyUpTo > decided
+        || (_lastSlotByKey.Count > 0
+            && (!TryListObjects(reads) || _objects.Exists(key => _lastSlotByKey.GetValueOrDefault(key) > decided)));
 
-    private bool TryList(Batch batch)
+    private bool TryListObjects(Batch batch)
     {
         _objects.Clear();
         try

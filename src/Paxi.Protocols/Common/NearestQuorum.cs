@@ -4,8 +4,8 @@ using Paxi.Actors.Quorums;
 namespace Paxi.Protocols.Common;
 
 /// <summary>
-/// Chooses the members that a round asks. Once a second, a round is a probe that asks all members. The rounds in
-/// between ask those that answered the probe first.
+/// Finds the quorum that answers fastest, so that a round of requests need not ask all members. Once a second, a round
+/// is a probe that asks all of them. The rounds in between ask those that answered the probe first.
 /// </summary>
 /// <typeparam name="TRound">Identifies a round.</typeparam>
 internal sealed class NearestQuorum<TRound>(Func<VoteSet, bool> isQuorum, ITimeProvider clock)
@@ -14,7 +14,7 @@ internal sealed class NearestQuorum<TRound>(Func<VoteSet, bool> isQuorum, ITimeP
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
 
     private (TRound Round, TimeSpan SentAt)? _probe;
-    private VoteSet _first;
+    private VoteSet _firstToAnswer;
     private VoteSet? _nearest;
 
     /// <summary>The members that a new round asks, or null for all of them.</summary>
@@ -25,17 +25,17 @@ internal sealed class NearestQuorum<TRound>(Func<VoteSet, bool> isQuorum, ITimeP
             return _nearest;
         }
 
-        (_probe, _first) = ((round, clock.MonotonicClock), VoteSet.Empty);
+        (_probe, _firstToAnswer) = ((round, clock.MonotonicClock), VoteSet.Empty);
         return null;
     }
 
     /// <param name="member">The sender's index, which is negative if it is not a member.</param>
     public void OnAnswer(TRound round, int member)
     {
-        if (_probe is { } probe && probe.Round.Equals(round) && member >= 0 && !isQuorum(_first))
+        if (_probe is { } probe && probe.Round.Equals(round) && member >= 0 && !isQuorum(_firstToAnswer))
         {
-            _first = _first.With(member);
-            _nearest = isQuorum(_first) ? _first : _nearest;
+            _firstToAnswer = _firstToAnswer.With(member);
+            _nearest = isQuorum(_firstToAnswer) ? _firstToAnswer : _nearest;
         }
     }
 

@@ -8,8 +8,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.Common;
 
 /// <summary>
-/// Decides when a replica drops the results in the sessions of its objects. An object learns that a result has arrived
-/// only when the same client writes it again, so results must expire by time.
+/// Decides when a replica drops the command results that its objects keep to answer retries. An object learns that a
+/// client has received a result only when that client writes it again, so results must expire by time.
 /// <para>
 /// An object that holds results is visited once per retention period, and each visit drops what the previous one saw.
 /// So a result stays for one to two periods, however busy its object is. Each replica uses its own clock: results never
@@ -36,7 +36,7 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
     private readonly Queue<(ObjectKey Key, TimeSpan Due, ResultMark? Mark)> _visits = new();
 
     /// <summary>The bytes of results of each object in the queue.</summary>
-    private readonly Dictionary<ObjectKey, int> _held = [];
+    private readonly Dictionary<ObjectKey, int> _bytesByKey = [];
 
     /// <summary>The large objects, in the order in which they became large or were last visited.</summary>
     private readonly LinkedList<ObjectKey> _large = [];
@@ -64,10 +64,10 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
     /// <summary>Notes that the object has changed, and now holds this many bytes of results.</summary>
     public void Note(ObjectKey key, int bytes)
     {
-        ref var held = ref CollectionsMarshal.GetValueRefOrNullRef(_held, key);
+        ref var held = ref CollectionsMarshal.GetValueRefOrNullRef(_bytesByKey, key);
         if (!Unsafe.IsNullRef(ref held))
         {
-            Count(key, held, bytes);
+            UpdateTotals(key, held, bytes);
             held = bytes;
         }
         else if (bytes > 0)
@@ -87,7 +87,7 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
             if (IsFull && _largeBytes > MaxBytes / 2)
             {
                 var (large, all) = (_large.First!.Value, new ResultMark { CoversAll = true });
-                work += BytesPerVisit + _held[large] + Expire(large, all);
+                work += BytesPerVisit + _bytesByKey[large] + Expire(large, all);
                 dropped += all.DroppedBytes;
                 Note(large, 0);
                 continue;
@@ -95,8 +95,8 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
 
             var (key, _, last) = _visits.Dequeue();
             var mark = IsFull ? new ResultMark { CoversAll = true } : last ?? new ResultMark();
-            _held.Remove(key, out var held);
-            Count(key, held, 0);
+            _bytesByKey.Remove(key, out var held);
+            UpdateTotals(key, held, 0);
             work += BytesPerVisit + held + Expire(key, mark);
             dropped += mark.DroppedBytes;
             if (mark.KeptBytes > 0)
@@ -106,7 +106,7 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
             else if (_visits.Count < _visits.Capacity / 4)
             {
                 _visits.TrimExcess();
-                _held.TrimExcess();
+                _bytesByKey.TrimExcess();
             }
         }
 
@@ -115,16 +115,16 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
 
     private void Schedule(ObjectKey key, int bytes, ResultMark? mark)
     {
-        _held.Add(key, bytes);
-        Count(key, 0, bytes);
+        _bytesByKey.Add(key, bytes);
+        UpdateTotals(key, 0, bytes);
         _visits.Enqueue((key, now() + retention, mark));
     }
 
-    private void Count(ObjectKey key, int before, int after)
+    private void UpdateTotals(ObjectKey key, int oldBytes, int newBytes)
     {
-        var (wasLarge, isLarge) = (before > MaxSmallBytes, after > MaxSmallBytes);
-        _bytes += after - before;
-        _largeBytes += (isLarge ? after : 0) - (wasLarge ? before : 0);
+        var (wasLarge, isLarge) = (oldBytes > MaxSmallBytes, newBytes > MaxSmallBytes);
+        _bytes += newBytes - oldBytes;
+        _largeBytes += (isLarge ? newBytes : 0) - (wasLarge ? oldBytes : 0);
         if (isLarge && !wasLarge)
         {
             _largeByKey.Add(key, _large.AddLast(key));

@@ -35,7 +35,7 @@ namespace Paxi.Protocols.Paxos;
 internal sealed class AcceptorActor : RoleActor
 {
     /// <summary>The name of the lease's timer, and of the grant that is kept for the next epoch.</summary>
-    private const string Lease = "lease";
+    private const string LeaseKey = "lease";
 
     /// <summary>After this many queries of the sync role without a new decision, a gap counts as permanent.</summary>
     private const int QueriesPerGap = 8;
@@ -56,7 +56,7 @@ internal sealed class AcceptorActor : RoleActor
     private State _state;
 
     /// <summary>The ballot of the last answered promise or vote. No write of a lower ballot is pending.</summary>
-    private Ballot _answered;
+    private Ballot _lastAnsweredBallot;
 
     /// <summary>The first slot of the last chunk that a candidate asked for.</summary>
     private long _askedFrom;
@@ -89,12 +89,13 @@ internal sealed class AcceptorActor : RoleActor
         if (!_isNew && options.HasLeases)
         {
             // Grants are not stored, so after a restart the acceptor assumes that it granted one just before.
-            var grant = context.KeptFromLastEpoch<LeaseGrants.Grant>(Lease) ?? new(null, Now + options.LeaseDuration);
+            var grant = context.KeptFromLastEpoch<LeaseGrants.Grant>(LeaseKey)
+                ?? new(null, Now + options.LeaseDuration);
             _leases.Inherit(grant, isOfFormerEpoch: context.Epoch.IsJoint && grant.To != _self);
         }
     }
 
-    private long Unwritten => _pendingWrites + _log.Unwritten;
+    private long UnwrittenCount => _pendingWrites + _log.Unwritten;
 
     /// <summary>Requests for a promise or a lease are rejected below this ballot.</summary>
     private Ballot HighestKnown => Ballot.Max(_state.Ballot, _leases.Acknowledged);
@@ -103,7 +104,7 @@ internal sealed class AcceptorActor : RoleActor
         Akka.Actor.Props.Create(() => new AcceptorActor(context, options));
 
     /// <summary>The next epoch knows who holds the lease, so that leader can continue without a pause.</summary>
-    protected override void PostStop() => _context.KeepForNextEpoch(Lease, _leases.Last);
+    protected override void PostStop() => _context.KeepForNextEpoch(LeaseKey, _leases.Last);
 
     protected override void OnReceive(object message)
     {
@@ -191,7 +192,7 @@ internal sealed class AcceptorActor : RoleActor
         else if (_leases.IsHeldByOtherThan(prepare.From, Now))
         {
             _leases.Defer(prepare);
-            Timers.StartSingleTimer(Lease, LeaseEnded.Instance, _leases.Last.Until - Now);
+            Timers.StartSingleTimer(LeaseKey, LeaseEnded.Instance, _leases.Last.Until - Now);
         }
         else
         {
@@ -228,7 +229,7 @@ internal sealed class AcceptorActor : RoleActor
 
     private void OnPromiseDurable(Prepare prepare)
     {
-        _answered = prepare.Ballot;
+        _lastAnsweredBallot = prepare.Ballot;
         _context.Observer.Promised(_self, "", prepare.Ballot);
         if (prepare.Ballot < _state.Ballot)
         {
@@ -323,9 +324,9 @@ internal sealed class AcceptorActor : RoleActor
     private void Vote(Accept accept, LogEntry vote)
     {
         AcceptorRules.CheckVote(_log, _state.Ballot, vote);
-        var raises = accept.Ballot > _state.Ballot;
-        _log.Write(vote, accept, raises ? PaxosJournal.Promised(accept.Ballot) : null);
-        if (raises)
+        var raisesPromise = accept.Ballot > _state.Ballot;
+        _log.Write(vote, accept, raisesPromise ? PaxosJournal.Promised(accept.Ballot) : null);
+        if (raisesPromise)
         {
             Raise(new Promised(accept.Ballot));
         }
@@ -341,7 +342,7 @@ internal sealed class AcceptorActor : RoleActor
     /// </summary>
     private void OnRepeatedAccept(Accept accept)
     {
-        var areEarlierAnswersSent = accept.Ballot <= _answered || Unwritten == 0;
+        var areEarlierAnswersSent = accept.Ballot <= _lastAnsweredBallot || UnwrittenCount == 0;
         if (_log.IsDurable(accept.Slot) && areEarlierAnswersSent)
         {
             SendAccepted(accept);
@@ -350,7 +351,7 @@ internal sealed class AcceptorActor : RoleActor
 
     private void SendAccepted(Accept accept)
     {
-        _answered = accept.Ballot;
+        _lastAnsweredBallot = accept.Ballot;
         _context.Observer.Accepted(_self, "", accept.Slot, accept.Ballot, accept.Batch);
         _context.Links.Send(accept.From, new Accepted(_self, accept.Ballot, accept.Slot));
     }
@@ -467,9 +468,9 @@ internal sealed class AcceptorActor : RoleActor
     /// <summary>The answer follows all earlier writes, even if nothing more has to be written.</summary>
     private void OnDurableQuery(DurableQuery query)
     {
-        var raises = query.Promised > _state.Ballot;
-        Persist(raises ? [PaxosJournal.Promised(query.Promised)] : [], new DurableTo(query.Slot));
-        if (raises)
+        var raisesPromise = query.Promised > _state.Ballot;
+        Persist(raisesPromise ? [PaxosJournal.Promised(query.Promised)] : [], new DurableTo(query.Slot));
+        if (raisesPromise)
         {
             Raise(new Adopted(query.Promised));
         }
@@ -541,7 +542,7 @@ internal sealed class AcceptorActor : RoleActor
         ("last", _log.Last),
         ("truncated", _log.Truncated),
         ("log_bytes", _log.Bytes),
-        ("unwritten", Unwritten),
+        ("unwritten", UnwrittenCount),
         ("unwritten_bytes", _log.UnwrittenBytes),
         (StatusKeys.InheritedLease, _leases.InheritedMilliseconds(Now)),
         ("rejected", _rejected),

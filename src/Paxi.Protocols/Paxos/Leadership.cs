@@ -24,7 +24,7 @@ internal sealed class Leadership(
     private static readonly TimeSpan CommitDelay = TimeSpan.FromMilliseconds(5);
 
     private readonly ReplicaId _self = context.Self;
-    private readonly int _index = context.Quorums.IndexOf(context.Self);
+    private readonly int _selfIndex = context.Quorums.IndexOf(context.Self);
     private readonly OpenRounds<ReadRound> _reads = new(context);
     private readonly List<Learn> _decided = [];
 
@@ -32,7 +32,7 @@ internal sealed class Leadership(
     private readonly TimeSpan?[] _votedAt = new TimeSpan?[context.Members.Length];
 
     /// <summary>The smallest phase-2 quorum. With the setting <c>thrifty</c>, only it receives the accepts.</summary>
-    private readonly VoteSet _thrifty = context.Quorums.SmallestPhase2(context.Quorums.IndexOf(context.Self));
+    private readonly VoteSet _thriftyQuorum = context.Quorums.SmallestPhase2(context.Quorums.IndexOf(context.Self));
 
     /// <summary>
     /// Whether a thrifty leader sends to all members, because one in its quorum did not answer. An ephemeral leader
@@ -168,7 +168,7 @@ internal sealed class Leadership(
             counters.Resent.Add(messages);
         }
 
-        var others = VoteSet.All(context.Members.Length).Without(_index);
+        var others = VoteSet.All(context.Members.Length).Without(_selfIndex);
         var slot = 0L;
         while (slots.TryFindOverdue(from: slot + 1, before: now - timeout, now, out slot, out var batch, out var votes))
         {
@@ -182,7 +182,7 @@ internal sealed class Leadership(
         }
 
         _sendsToAll = _retransmittedAt is { } retransmitted
-            && (now - retransmitted < options.ElectionTimeout || !_thrifty.Except(Contact).IsEmpty);
+            && (now - retransmitted < options.ElectionTimeout || !_thriftyQuorum.Except(Contact).IsEmpty);
     }
 
     /// <summary>Puts the requests in flight back into the queue, after the ballot has ended.</summary>
@@ -241,7 +241,7 @@ internal sealed class Leadership(
         context.Links.Send(_self, message);
         if (options.IsThrifty && !_sendsToAll)
         {
-            foreach (var member in _thrifty.Without(_index))
+            foreach (var member in _thriftyQuorum.Without(_selfIndex))
             {
                 context.Links.Send(context.Members[member], message);
             }

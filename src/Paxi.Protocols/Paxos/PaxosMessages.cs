@@ -96,7 +96,7 @@ namespace Paxi.Protocols.Paxos;
 /// </summary>
 public sealed record Prepare(ReplicaId From, Ballot Ballot, long FirstSlot) : IWireMessage;
 
-// Phase 1b, the Promise, is in Common/Paxos, because every election counts promises.
+// Phase 1b, the Promise, is in Shared/Promise.cs, because every election counts promises.
 
 /// <summary>Rejects a request in <paramref name="Ballot"/>, because the acceptor knows a higher ballot.</summary>
 internal sealed record Reject(ReplicaId From, Ballot Ballot, Ballot Promised) : IWireMessage;

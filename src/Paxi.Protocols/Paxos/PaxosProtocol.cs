@@ -11,7 +11,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Paxos;
 
-/// <summary>Multi-Paxos with flexible quorums. The file of <see cref="Accept"/> describes the protocol.</summary>
+/// <summary>Multi-Paxos with flexible quorums. PaxosMessages.cs describes the protocol.</summary>
 internal sealed class PaxosProtocol : IProtocol
 {
     public string Name => "paxos";
@@ -52,7 +52,9 @@ internal sealed class PaxosProtocol : IProtocol
     {
         var majority = (members.Length / 2) + 1;
         return QuorumSystem.Flexible(
-            members, Size(settings, "q1", majority, members.Length), Size(settings, "q2", majority, members.Length));
+            members,
+            ReadQuorumSize(settings, "q1", majority, members.Length),
+            ReadQuorumSize(settings, "q2", majority, members.Length));
     }
 
     public void RegisterMessages(WireRegistry registry) => PaxosWire.Register(registry);
@@ -61,7 +63,7 @@ internal sealed class PaxosProtocol : IProtocol
 
     public void Validate(ReplicaContext context) => _ = PaxosOptions.Create(context.Settings);
 
-    private static int Size(Config settings, string name, int majority, int members)
+    private static int ReadQuorumSize(Config settings, string name, int majority, int members)
     {
         var text = settings.GetString($"quorum.{name}") ?? "";
         if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var size) || size > members)

@@ -30,9 +30,12 @@ internal sealed class ReaderActor : RoleActor
     private readonly RoundTable _rounds;
     private readonly Queue<Batch> _waitingForRound = new();
     private readonly Queue<(Batch Batch, TimeSpan Deadline)> _waitingForLease = new();
-    private bool _leads;
+    private bool _isLeader;
     private Ballot _ballot;
+
+    /// <summary>The last slot that an earlier leader may have decided. Lease reads wait for it.</summary>
     private long _barrier;
+
     private TimeSpan _leaseUntil;
 
     /// <summary>Whether the last lease had expired on arrival, because the round trip exceeds its duration.</summary>
@@ -68,17 +71,17 @@ internal sealed class ReaderActor : RoleActor
                 _flusher.OnFlush();
                 StartRounds();
                 break;
-            case LeaseExtended extended when extended.Ballot == _ballot && _leads:
+            case LeaseExtended extended when extended.Ballot == _ballot && _isLeader:
                 _leaseUntil = extended.Until;
                 _isLeaseTooShort = Now >= extended.Until;
                 ServeLeaseReads();
                 break;
             case LeadershipWon won:
-                (_leads, _ballot, _barrier, _leader) = (true, won.Ballot, won.Barrier, _context.Self);
+                (_isLeader, _ballot, _barrier, _leader) = (true, won.Ballot, won.Barrier, _context.Self);
                 (_leaseUntil, _isLeaseTooShort) = (TimeSpan.MinValue, false);
                 break;
             case LeadershipLost lost:
-                (_leads, _leader) = (false, lost.Leader);
+                (_isLeader, _leader) = (false, lost.Leader);
                 RefuseLeaseReads(TimeSpan.MaxValue, RefusalReason.NoLeader);
                 break;
             case RoundsDue:
@@ -101,16 +104,16 @@ internal sealed class ReaderActor : RoleActor
         switch (requests.Mode)
         {
             case ReadMode.Any:
-                Read(requests.Batch, 0);
+                ReadAfterSlot(requests.Batch, 0);
                 break;
-            case ReadMode.Leader when !_options.HasLeases || (_leads && _isLeaseTooShort):
+            case ReadMode.Leader when !_options.HasLeases || (_isLeader && _isLeaseTooShort):
                 ReadByLog(requests.Batch);
                 break;
-            case ReadMode.Leader when !_leads:
+            case ReadMode.Leader when !_isLeader:
                 Refuse(requests.Batch, RefusalReason.NoLeader);
                 break;
             case ReadMode.Leader when Now < _leaseUntil:
-                Read(requests.Batch, _barrier, isLeased: true);
+                ReadAfterSlot(requests.Batch, _barrier, isLeased: true);
                 break;
             case ReadMode.Leader or ReadMode.Quorum
                 when _waitingCommands + requests.Batch.Count > _options.MaxWaiting && _waitingCommands > 0:
@@ -139,7 +142,7 @@ internal sealed class ReaderActor : RoleActor
     /// <summary>Passes the reads to the leader, which confirms its ballot with a quorum instead of a lease.</summary>
     private void ReadByLog(Batch batch) => _context.Role(PaxosRoles.Leader).Tell(new Propose(batch), Self);
 
-    private void Read(Batch batch, long slot, bool isLeased = false) =>
+    private void ReadAfterSlot(Batch batch, long slot, bool isLeased = false) =>
         _context.Role(PaxosRoles.Learner).Tell(new ReadAt(batch, slot, Now + _options.ReadTimeout, isLeased), Self);
 
     private void Refuse(Batch batch, RefusalReason reason)
@@ -164,14 +167,14 @@ internal sealed class ReaderActor : RoleActor
             }
             else
             {
-                Read(waiting.Batch, _barrier, isLeased: true);
+                ReadAfterSlot(waiting.Batch, _barrier, isLeased: true);
             }
         }
     }
 
-    private void RefuseLeaseReads(TimeSpan before, RefusalReason reason)
+    private void RefuseLeaseReads(TimeSpan deadline, RefusalReason reason)
     {
-        while (_waitingForLease.TryPeek(out var waiting) && waiting.Deadline <= before)
+        while (_waitingForLease.TryPeek(out var waiting) && waiting.Deadline <= deadline)
         {
             _waitingForLease.Dequeue();
             _waitingCommands -= waiting.Batch.Count;
@@ -237,7 +240,7 @@ internal sealed class ReaderActor : RoleActor
         foreach (var batch in round.Batches)
         {
             _waitingCommands -= batch.Count;
-            Read(batch, round.Highest);
+            ReadAfterSlot(batch, round.Highest);
         }
 
         StartRounds();
@@ -260,7 +263,7 @@ internal sealed class ReaderActor : RoleActor
     protected override RoleStatus Status() => StatusOf(PaxosRoles.Reader,
         ("reads", _reads),
         ("waiting", _waitingCommands),
-        ("lease", _leads && Now < _leaseUntil ? "held" : "none"),
+        ("lease", _isLeader && Now < _leaseUntil ? "held" : "none"),
         ("refused_commands", _refusedCommands),
         ("refused", _refused));
 

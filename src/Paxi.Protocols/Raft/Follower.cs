@@ -23,7 +23,7 @@ internal sealed class Follower(long last, int probe, TimeSpan heardAt, TimeSpan 
     /// <summary>The next message continues after this slot.</summary>
     public long Sent { get; private set; } = last;
 
-    /// <summary>The last slot that may be sent. It is lifted when all that was sent is acknowledged.</summary>
+    /// <summary>The last slot that may be sent. The limit ends when all that was sent is acknowledged.</summary>
     public long Limit { get; private set; } = last + probe;
 
     /// <summary>When the oldest entry in flight was sent; null if there is none.</summary>

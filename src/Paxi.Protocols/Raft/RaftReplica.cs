@@ -31,7 +31,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     private long _firstSlotOfTerm;
     private long _commitIndex;
     private long _sequence;
-    private (long Sequence, long Slot)? _read;
+    private (long Sequence, long Slot)? _pendingRead;
 
     /// <inheritdoc/>
     public override long Term => State.Term;
@@ -56,11 +56,11 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
             State = State.ChangeTo(term, votedFor: null);
         }
 
-        (Leader, _preVotes, _votes, _read) = (null, null, null, null);
+        (Leader, _preVotes, _votes, _pendingRead) = (null, null, null, null);
     }
 
     /// <summary>Adopts a higher term that the log can store, and returns whether the term is the current one.</summary>
-    private bool Observe(long term)
+    private bool ObserveTerm(long term)
     {
         if (term > Term && term < Ballot.LargestCounter)
         {
@@ -97,7 +97,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
         }
     }
 
-    private bool Answers(ReplicaId follower) =>
+    private bool HasAnsweredRecently(ReplicaId follower) =>
         Now - ReplyTimeoutStart(_followers[follower].HeardAt, follower) < ElectionTimeout;
 
     private void OnElectionTimeout()
@@ -118,7 +118,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
                 Broadcast(new PreVote(Term, Log.Last, Log.LastTerm));
             }
         }
-        else if (!IsQuorum(member => member == Id || Answers(member)))
+        else if (!IsQuorum(member => member == Id || HasAnsweredRecently(member)))
         {
             // Check-quorum: a leader that no majority answers releases its followers and clients.
             OnStepDown(Term);
@@ -134,14 +134,15 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
 
     internal void On(PreVote request)
     {
-        var granted = Observe(request.Term) && !HasLiveLeader(request.From)
+        var granted = ObserveTerm(request.Term) && !HasLiveLeader(request.From)
             && IsUpToDate(request.LastSlot, request.LastTerm);
         Send(request.From, new PreVoteReply(Term, granted));
     }
 
     internal void On(PreVoteReply reply)
     {
-        if (Observe(reply.Term) && reply.Granted && _preVotes?.Add(reply.From) == true && IsQuorum(_preVotes.Contains))
+        if (ObserveTerm(reply.Term) && reply.Granted && _preVotes?.Add(reply.From) == true
+            && IsQuorum(_preVotes.Contains))
         {
             StartElection();
         }
@@ -162,7 +163,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     internal void On(RequestVote request)
     {
         // A candidate of an earlier term is outdated, and learns the current term from the reply (section 5.1).
-        var isOfCurrentTerm = Observe(request.Term);
+        var isOfCurrentTerm = ObserveTerm(request.Term);
 
         // One vote in each term allows one leader at most. A repeated request gets the same vote again (section 5.2).
         var hasNoOtherVote = State.VotedFor is null || State.VotedFor == request.From;
@@ -183,7 +184,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
 
     internal void On(VoteReply reply)
     {
-        if (Observe(reply.Term) && reply.Granted && _votes?.Add(reply.From) == true && IsQuorum(_votes.Contains))
+        if (ObserveTerm(reply.Term) && reply.Granted && _votes?.Add(reply.From) == true && IsQuorum(_votes.Contains))
         {
             (Leader, _preVotes, _votes, _electionsWithoutLeader) = (Id, null, null, 0);
 
@@ -241,7 +242,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
 
     internal void On(AppendReply reply)
     {
-        if (!Observe(reply.Term) || !IsLeader || (reply.Success && reply.Slot > Log.Last))
+        if (!ObserveTerm(reply.Term) || !IsLeader || (reply.Success && reply.Slot > Log.Last))
         {
             return;
         }
@@ -272,9 +273,9 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
             After(s_commitDelay, AnnounceCommit);
         }
 
-        if (_read is { } read && IsQuorum(member => member == Id || _followers[member].Answered > read.Sequence))
+        if (_pendingRead is { } read && IsQuorum(member => member == Id || _followers[member].Answered > read.Sequence))
         {
-            _read = null;
+            _pendingRead = null;
             AnswerReads(read.Slot);
         }
     }
@@ -284,7 +285,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     /// <summary>ReadIndex: notes the commit index, and confirms by heartbeats that no later leader exists.</summary>
     protected override void OnRead()
     {
-        _read = (_sequence, Math.Max(Log.Committed, _firstSlotOfTerm));
+        _pendingRead = (_sequence, Math.Max(Log.Committed, _firstSlotOfTerm));
         Heartbeat();
         Advance();
     }
@@ -292,9 +293,9 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     // Replication at a follower.
 
     /// <summary>Returns false, and tells the sender so, if its term is over.</summary>
-    private bool Follow(ReplicaId leader, long term)
+    private bool TryFollow(ReplicaId leader, long term)
     {
-        if (!Observe(term))
+        if (!ObserveTerm(term))
         {
             Send(leader, new AppendReply(Term, Sequence: 0, Success: false, Slot: 0));
             return false;
@@ -308,7 +309,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
 
     internal void On(AppendEntries append)
     {
-        if (!Follow(append.From, append.Term))
+        if (!TryFollow(append.From, append.Term))
         {
             return;
         }
@@ -354,7 +355,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
 
     internal void On(InstallSnapshot install)
     {
-        if (Follow(install.From, install.Term))
+        if (TryFollow(install.From, install.Term))
         {
             Log.CatchUp(install.Slot, install.From);
             Send(install.From, new AppendReply(Term, install.Sequence, Success: false, Log.Committed));

@@ -8,6 +8,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>
 /// Schedules anti-entropy, in which the learner compares its whole table of executed slots with a peer's. It compares
 /// with each peer after a start, and later when <see cref="GapRepair"/> was not enough. One comparison runs at a time.
+/// A peer has settled when it no longer waits for the votes that it recovered from its journal to be decided again.
 /// </summary>
 internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions options)
 {

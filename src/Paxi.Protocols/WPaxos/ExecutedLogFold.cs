@@ -3,7 +3,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Moves the executed log into the checkpoints while no role runs, for <see cref="LossJournal"/>.</summary>
+/// <summary>Applies the executed log to the checkpoints, before <see cref="LossJournal"/> rewrites them.</summary>
 internal static class ExecutedLogFold
 {
     /// <summary>The size of the checkpoints at which a commit takes no further record.</summary>

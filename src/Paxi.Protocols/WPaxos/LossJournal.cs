@@ -7,9 +7,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// One batch of the rewrite that follows the removal of a lost zone (step 4 in LossPlanner.cs). Each affected object
-/// gets a checkpoint that includes its votes up to the first gap, and loses all votes. Objects are rewritten in
-/// ascending order, and a transaction's primary is its first object, so its commit is found before its holds.
+/// Rewrites the journal after the removal of a lost zone (step 4 in LossPlanner.cs), one batch per instance. Each
+/// affected object gets a checkpoint that includes its votes up to the first gap, and loses all votes. Objects are
+/// rewritten in ascending order, and a transaction's commit record is in its first object, so that record is found
+/// before the prepare records (holds) in the other objects.
 /// <code>
 /// table 8   0                             format (1), joint epoch, 0 | 1 next object   the progress
 ///           1, start u64, number varint   (empty)                                      a commit that was found

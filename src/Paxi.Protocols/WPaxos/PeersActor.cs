@@ -35,7 +35,7 @@ internal sealed class PeersActor : RoleActor
     private VoteSet _reached;
 
     /// <summary>Whether the learner has caught up with a quorum since the start.</summary>
-    private bool _isComplete;
+    private bool _hasQuorumWrites;
 
     private bool _hasCaughtUp;
     private bool _isStopping;
@@ -51,8 +51,8 @@ internal sealed class PeersActor : RoleActor
             : [.. context.Members.Select(id => id == context.Self ? null : new Peer(id))];
         _pace = new HeartbeatPace(options);
         _hasCaughtUp = TableKnown.HadCaughtUp(context);
-        _isComplete = _hasCaughtUp && retained is not { IsComplete: false };
-        _continuesRepairs = _isResumed && _isComplete && AreRecentSlotsEnough(context, retained!.Epoch);
+        _hasQuorumWrites = _hasCaughtUp && retained is not { IsComplete: false };
+        _continuesRepairs = _isResumed && _hasQuorumWrites && AreRecentSlotsEnough(context, retained!.Epoch);
         _comparisons = _continuesRepairs ? retained!.Comparisons : new ComparisonSchedule(context, options);
         _gaps = _continuesRepairs ? retained!.Gaps : new GapRepair(context, options, _comparisons);
         if (_continuesRepairs)
@@ -126,7 +126,8 @@ internal sealed class PeersActor : RoleActor
 
     protected override void PostStop() =>
         RetainedTables.Keep(
-            _context, new RetainedState(_context.Epoch.Number, _peers, _isComplete, _comparisons, _gaps, _ownTable));
+            _context,
+            new RetainedState(_context.Epoch.Number, _peers, _hasQuorumWrites, _comparisons, _gaps, _ownTable));
 
     private void OnStarted()
     {
@@ -259,7 +260,7 @@ internal sealed class PeersActor : RoleActor
         }
 
         (_ownTable, _hasCaughtUp) = (known, known.HasCaughtUp);
-        _isComplete = known.HasCaughtUp && (_isComplete || HasWritesOfQuorum(known));
+        _hasQuorumWrites = known.HasCaughtUp && (_hasQuorumWrites || HasWritesOfQuorum(known));
     }
 
     private bool HasWritesOfQuorum(TableKnown known)
@@ -314,8 +315,8 @@ internal sealed class PeersActor : RoleActor
         }
 
         var groups = _context.KeyQuorums.Groups;
-        var served = groups.Count(group => group.Quorums.IsPhase2Quorum(reached));
-        (_hearsQuorum, _reached) = (served == groups.Length, reached);
+        var servedGroups = groups.Count(group => group.Quorums.IsPhase2Quorum(reached));
+        (_hearsQuorum, _reached) = (servedGroups == groups.Length, reached);
         var canVote = CanVote;
         var full = new PeerHeartbeat(_context.Self, _ownTable.Objects, _ownTable.Digest);
         IWireMessage heartbeat = reached == VoteSet.All(_peers.Length) ? full : new PartialHeartbeat(full, reached);
@@ -323,13 +324,14 @@ internal sealed class PeersActor : RoleActor
         {
             // A silent peer may still hear this replica, and has no other way to learn that it is not heard.
             var hearsPeer = canVote && !IsSilent(peer);
-            _context.Links.Send(peer.Id, served > 0 && hearsPeer ? heartbeat : new NoQuorum(_context.Self, hearsPeer));
+            _context.Links.Send(
+                peer.Id, servedGroups > 0 && hearsPeer ? heartbeat : new NoQuorum(_context.Self, hearsPeer));
             var index = _context.Quorums.IndexOf(peer.Id);
             if (_announced?.ByMember[index] is { } announced)
             {
                 _context.Links.Send(peer.Id, announced with
                 {
-                    HasCaughtUp = _isComplete && _ownTable.HasCaughtUp,
+                    HasCaughtUp = _hasQuorumWrites && _ownTable.HasCaughtUp,
                     HasSettled = _ownTable.HasSettled && _ownTable.Reached.Contains(index),
                 });
             }
@@ -403,7 +405,7 @@ internal sealed class PeersActor : RoleActor
         }
 
         // A zone that has started alone is ready for its own keys, and catches up when it reaches the others.
-        return !_isComplete && _context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(_reached);
+        return !_hasQuorumWrites && _context.KeyQuorums.Groups[0].Quorums.IsPhase2Quorum(_reached);
     }
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Peers,

@@ -3,7 +3,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Restores the durable state of each object, and executes the votes after it up to the first gap.</summary>
+/// <summary>
+/// Rebuilds the store from one replica's journal, without a quorum. It restores the durable state of each object, and
+/// executes the votes after it up to the first gap.
+/// </summary>
 internal static class WPaxosReplay
 {
     public static void Run(JournalReplay replay)

@@ -43,11 +43,11 @@ internal sealed class Election(
 {
     private const int MaxDoublings = 3;
 
-    private readonly int _index = context.Quorums.IndexOf(context.Self);
+    private readonly int _selfIndex = context.Quorums.IndexOf(context.Self);
     private readonly Random _random = context.Random(roles.Proposer!);
     private readonly ITimeProvider _clock = actor.System.Clock();
     private readonly ILoggingAdapter _logger = actor.GetLogger();
-    private Ballot _highest;
+    private Ballot _highestSeen;
     private Ballot _ballot;
 
     /// <summary>Null unless phase 1 is running.</summary>
@@ -65,7 +65,7 @@ internal sealed class Election(
     public bool IsCandidateOrLeader => State is ElectionState.Candidate or ElectionState.Leader;
 
     /// <summary>Whether this replica is a follower that may campaign.</summary>
-    public bool CanTakeOver => State == ElectionState.Follower && _index >= 0 && !IsInstalling;
+    public bool CanTakeOver => State == ElectionState.Follower && _selfIndex >= 0 && !IsInstalling;
 
     /// <summary>This replica's own ballot, from the start of phase 1 until it steps down.</summary>
     public Ballot? OwnBallot => _phase1 is not null || State == ElectionState.Leader ? _ballot : null;
@@ -139,15 +139,15 @@ internal sealed class Election(
             // The detector requested this election before it learned that the replica is ineligible.
             Detector.Tell(new StandDown(Lost: false));
         }
-        else if (_highest.Counter + 1 >= Ballot.LargestCounter)
+        else if (_highestSeen.Counter + 1 >= Ballot.LargestCounter)
         {
-            _logger.Error("{0} cannot start an election: no ballot is left above {1}.", context.Self, _highest);
+            _logger.Error("{0} cannot start an election: no ballot is left above {1}.", context.Self, _highestSeen);
             BecomeFollower(lost: true);
         }
         else
         {
             EndPhase1(ElectionState.Candidate);
-            _ballot = _highest = _highest.Next(context.Self);
+            _ballot = _highestSeen = _highestSeen.Next(context.Self);
             Detector.Tell(Paxi.Actors.Detector.Campaign.Instance);
             host.OnCampaign(_ballot);
         }
@@ -181,7 +181,7 @@ internal sealed class Election(
             return PromiseOutcome.Ignored;
         }
 
-        if (member == _index && phase1.IsBehind(promise))
+        if (member == _selfIndex && phase1.IsBehind(promise))
         {
             // The learner is ahead of the local log. No leader would propose the slots in between again, and perhaps no
             // acceptor knows that they are decided, so a snapshot must cover them.
@@ -193,7 +193,7 @@ internal sealed class Election(
         if (outcome == PromiseOutcome.AskNext)
         {
             SendPrepare(phase1, member);
-            foreach (var waiting in phase1.Complete.Without(_index))
+            foreach (var waiting in phase1.Complete.Without(_selfIndex))
             {
                 context.Links.Send(context.Members[waiting], host.Prepare(_ballot, phase1.NextBeyond()));
             }
@@ -213,7 +213,7 @@ internal sealed class Election(
     /// <returns>What phase 1 found, or null if the election is not won.</returns>
     public Phase1? TryWin()
     {
-        if (_phase1 is not { } phase1 || !phase1.IsWon(_index))
+        if (_phase1 is not { } phase1 || !phase1.IsWon(_selfIndex))
         {
             return null;
         }
@@ -249,7 +249,7 @@ internal sealed class Election(
     }
 
     /// <summary>Ensures that this replica's next ballot is higher than this one.</summary>
-    public void Observe(Ballot ballot) => _highest = Ballot.Max(_highest, ballot);
+    public void Observe(Ballot ballot) => _highestSeen = Ballot.Max(_highestSeen, ballot);
 
     /// <summary>Ends the candidacy or the leadership, if there is one.</summary>
     /// <param name="lost">Whether the detector backs off before it asks for the next election.</param>
@@ -323,11 +323,11 @@ internal sealed class Election(
     /// <summary>Asks each member whose promise is incomplete, and that was last asked at least this long ago.</summary>
     private void SendPrepares(Phase1 phase1, TimeSpan minAge = default)
     {
-        var before = _clock.MonotonicClock - minAge;
+        var askedBy = _clock.MonotonicClock - minAge;
         for (var member = 0; member < context.Members.Length; member++)
         {
             if (!phase1.Complete.Contains(member)
-                && context.Saturation.TimeoutStart(phase1.AskedAt(member), context.Members[member]) <= before)
+                && context.Saturation.TimeoutStart(phase1.AskedAt(member), context.Members[member]) <= askedBy)
             {
                 SendPrepare(phase1, member);
             }

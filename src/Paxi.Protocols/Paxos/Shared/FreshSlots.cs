@@ -4,7 +4,8 @@ using Paxi.Actors.Logs;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>
-/// The slots after the last one in which a leader's phase 1 found a vote. No lower ballot has decided any of them, and
+/// Tells an acceptor which of its votes can no longer be decided, so that quorum reads do not wait for them. The fresh
+/// slots follow the last one in which a leader's phase 1 found a vote. No lower ballot has decided any of them, and
 /// none can, because a phase-1 quorum has promised not to vote in it. The default value rules out no vote.
 /// </summary>
 /// <param name="Ballot">The leader's ballot.</param>

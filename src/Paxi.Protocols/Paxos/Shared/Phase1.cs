@@ -37,10 +37,10 @@ internal sealed class Phase1
 
     private readonly QuorumSystem _quorums;
     private readonly SlotRing<LogEntry> _votes;
-    private readonly long[] _next;
+    private readonly long[] _nextSlots;
     private readonly TimeSpan[] _askedAt;
     private VoteSet _complete;
-    private long _beyond;
+    private long _lastSlotBeyond;
 
     /// <param name="first">The first slot that this replica does not know to be decided.</param>
     public Phase1(Ballot ballot, long first, QuorumSystem quorums)
@@ -48,8 +48,8 @@ internal sealed class Phase1
         Ballot = ballot;
         _quorums = quorums;
         _votes = new SlotRing<LogEntry>(first, MaxSlots);
-        _next = new long[quorums.Members.Length];
-        Array.Fill(_next, first);
+        _nextSlots = new long[quorums.Members.Length];
+        Array.Fill(_nextSlots, first);
         _askedAt = new TimeSpan[quorums.Members.Length];
     }
 
@@ -66,14 +66,14 @@ internal sealed class Phase1
     public VoteSet Complete => _complete;
 
     /// <summary>The first slot of the next request to this member.</summary>
-    public long NextOf(int member) => _next[member];
+    public long NextOf(int member) => _nextSlots[member];
 
     /// <summary>
     /// A slot above all reported votes, higher with each call. A <see cref="Complete"/> member has no vote to report
     /// from there, but the request shows it that the candidate is making progress, so it does not start a competing
     /// election.
     /// </summary>
-    public long NextBeyond() => _beyond = Math.Max(_beyond, Last + 1) + 1;
+    public long NextBeyond() => _lastSlotBeyond = Math.Max(_lastSlotBeyond, Last + 1) + 1;
 
     /// <summary>When this member was asked last; zero before that.</summary>
     public TimeSpan AskedAt(int member) => _askedAt[member];
@@ -96,7 +96,7 @@ internal sealed class Phase1
     /// <summary>Adds a member's promise, or a chunk of one.</summary>
     public PromiseOutcome Add(int member, Promise promise)
     {
-        if (promise.FirstSlot != _next[member] || _complete.Contains(member) || !IsValid(promise))
+        if (promise.FirstSlot != _nextSlots[member] || _complete.Contains(member) || !IsValid(promise))
         {
             return PromiseOutcome.Ignored;
         }
@@ -117,7 +117,7 @@ internal sealed class Phase1
             return PromiseOutcome.Taken;
         }
 
-        _next[member] = promise.Entries[^1].Slot + 1;
+        _nextSlots[member] = promise.Entries[^1].Slot + 1;
         return PromiseOutcome.AskNext;
     }
 
@@ -130,9 +130,9 @@ internal sealed class Phase1
         }
 
         _votes.DropTo(decided);
-        for (var member = 0; member < _next.Length; member++)
+        for (var member = 0; member < _nextSlots.Length; member++)
         {
-            _next[member] = Math.Max(_next[member], decided + 1);
+            _nextSlots[member] = Math.Max(_nextSlots[member], decided + 1);
         }
     }
 

@@ -45,7 +45,8 @@ internal sealed class AcceptorStorage(
     /// <summary>Casts the vote in memory. The caller must then persist the writes, even if there are none.</summary>
     public void Vote(ref AcceptorRow row, Proposal proposal, List<JournalWrite> writes)
     {
-        // A vote goes where the one that it replaces is, so that an older vote never overwrites a newer one.
+        // A vote is stored in the vote log or as its own record. It goes where the one that it replaces is, so that an
+        // older vote never overwrites a newer one.
         var isLogged = row.TryGetVote(proposal.Place.Slot, out var old) ? old.IsLogged : log.Takes(proposal);
         table.Put(ref row, proposal, isLogged);
         undecided.OnVote();

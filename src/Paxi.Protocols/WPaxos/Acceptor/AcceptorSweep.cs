@@ -3,7 +3,10 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>The acceptor's part in a sweep, which SweepMessages.cs describes.</summary>
+/// <summary>
+/// The acceptor's part in a sweep, the garbage collection of dead keys (SweepMessages.cs). It lists the keys that were
+/// never written, and freezes keys, so that they get no more promises or votes until they are erased.
+/// </summary>
 internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table, GrantedLeases? leases)
 {
     /// <summary>

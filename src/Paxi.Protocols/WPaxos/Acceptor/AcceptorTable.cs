@@ -105,7 +105,7 @@ internal sealed class AcceptorTable
         }
     }
 
-    /// <summary>Lists the votes for the holds and commits of transactions.</summary>
+    /// <summary>Lists the votes for the transaction records that lock an object: prepares and commits.</summary>
     public List<Proposal> TyingVotes()
     {
         var tying = new List<Proposal>();
@@ -180,11 +180,11 @@ internal sealed class AcceptorTable
                 $"{place} would replace a vote of {replaced.Ballot}");
         }
 
-        var (more, bytes) = (old is null ? 1 : 0, proposal.Size - (old?.Proposal.Size ?? 0));
-        (Votes, Bytes) = (Votes + more, Bytes + bytes);
+        var (addedVotes, bytes) = (old is null ? 1 : 0, proposal.Size - (old?.Proposal.Size ?? 0));
+        (Votes, Bytes) = (Votes + addedVotes, Bytes + bytes);
         if (place.Slot <= row.Decided)
         {
-            (DecidedVotes, DecidedBytes) = (DecidedVotes + more, DecidedBytes + bytes);
+            (DecidedVotes, DecidedBytes) = (DecidedVotes + addedVotes, DecidedBytes + bytes);
         }
     }
 
@@ -238,8 +238,8 @@ internal sealed class AcceptorTable
         Decide(ref row, new Place(key, default, slot));
         if (row.Votes is { } votes)
         {
-            var (count, before) = (votes.CountUpTo(slot), writes.Count);
-            for (var index = 0; index < count && writes.Count - before <= MaxSingleDeletes; index++)
+            var (count, firstWrite) = (votes.CountUpTo(slot), writes.Count);
+            for (var index = 0; index < count && writes.Count - firstWrite <= MaxSingleDeletes; index++)
             {
                 if (!votes[index].IsLogged)
                 {
@@ -247,13 +247,13 @@ internal sealed class AcceptorTable
                 }
             }
 
-            if (writes.Count - before > MaxSingleDeletes)
+            if (writes.Count - firstWrite > MaxSingleDeletes)
             {
-                writes.RemoveRange(before, writes.Count - before);
+                writes.RemoveRange(firstWrite, writes.Count - firstWrite);
                 writes.Add(WPaxosJournal.DeleteVotes(key, slot));
             }
 
-            Drop(votes, count);
+            DropDecidedVotes(votes, count);
         }
 
         row.Truncated = Math.Max(row.Truncated, slot);
@@ -270,7 +270,7 @@ internal sealed class AcceptorTable
     }
 
     /// <summary>Removes the first votes, which must all be in decided slots.</summary>
-    private void Drop(ObjectVotes votes, int count)
+    private void DropDecidedVotes(ObjectVotes votes, int count)
     {
         for (var index = 0; index < count; index++)
         {
@@ -295,7 +295,7 @@ internal struct AcceptorRow
 {
     private ulong _ballot;
 
-    /// <summary>The last decided slot, shifted left by one bit, which holds <see cref="IsPromised"/>.</summary>
+    /// <summary>The last decided slot, shifted left by one bit. The lowest bit is <see cref="IsPromised"/>.</summary>
     private ulong _decided;
 
     /// <summary>

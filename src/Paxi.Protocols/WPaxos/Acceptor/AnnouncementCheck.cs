@@ -19,13 +19,13 @@ internal sealed class AnnouncementCheck(ReplicaContext context)
         switch (message)
         {
             case Accepts { Decided: [var first, ..] } accepts:
-                Add(accepts.From, first, accepts.Round);
+                AddToChecksum(accepts.From, first, accepts.Round);
                 break;
             case DecidedUpTo { Places: [var first, ..] } upTo:
-                Add(upTo.From, first);
+                AddToChecksum(upTo.From, first);
                 break;
             case Decided { Proposals: [var first, ..] } decided:
-                Add(decided.From, first.Place);
+                AddToChecksum(decided.From, first.Place);
                 break;
             case Announced announced when context.Quorums.IndexOf(announced.From) is >= 0 and var member:
                 context.Role(WPaxosRoles.Peers).Tell(Check(ref _owners[member], announced), ActorRefs.NoSender);
@@ -46,7 +46,7 @@ internal sealed class AnnouncementCheck(ReplicaContext context)
         return new AnnouncementsChecked(announced, isIntact, isNewStart, isRepeated);
     }
 
-    private void Add(ReplicaId from, Place first, long? round = null)
+    private void AddToChecksum(ReplicaId from, Place first, long? round = null)
     {
         // The owner does not count a round that it retransmits.
         if (context.Quorums.IndexOf(from) is >= 0 and var member && !(round <= _owners[member].LastRound))

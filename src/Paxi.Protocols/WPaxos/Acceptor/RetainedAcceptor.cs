@@ -11,7 +11,7 @@ internal sealed record RetainedAcceptor(AcceptorTable Table, GrantedLeases? Leas
     public List<JournalWrite> VoteDeletions { get; } = [];
 
     /// <summary>Brings the table to the state that loading the journal would give, with few lookups.</summary>
-    /// <param name="slots">The sum of the slots of all checkpoints.</param>
+    /// <param name="slots">The sum of the slots of all checkpoints, which is compared with the table's own.</param>
     public void Align(
         List<ObjectKey> erased, Func<ObjectKey, Place> checkpointOf, IEnumerable<Place> checkpoints, long slots)
     {

@@ -2,7 +2,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Reads the acceptor's table in bounded parts when the voters change.</summary>
+/// <summary>Reads the acceptor's promises and votes in chunks, for a new voter that copies them.</summary>
 internal sealed class TableReader(ReplicaContext context, AcceptorTable table)
 {
     /// <summary>The acceptor's incarnation ID. The indexes of the rows change with each restart.</summary>

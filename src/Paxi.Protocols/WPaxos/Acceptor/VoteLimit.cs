@@ -24,7 +24,7 @@ internal sealed class VoteLimit(
     private const int MinBacklog = 2;
 
     /// <summary>Between those bounds, decided votes may take the heap divided by this number.</summary>
-    private const int HeapShare = 6;
+    private const int HeapDivisor = 6;
 
     /// <summary>
     /// The minimum room for undecided votes, however low the checkpoint threshold is. Checkpoints do not remove them,
@@ -34,7 +34,7 @@ internal sealed class VoteLimit(
 
     /// <summary>Only this limit follows the heap, because a checkpoint removes decided votes.</summary>
     private readonly long _maxDecidedBytes = Math.Clamp(
-        (context.HeapBytes ?? long.MaxValue) / HeapShare,
+        (context.HeapBytes ?? long.MaxValue) / HeapDivisor,
         MinBacklog * options.SnapshotEveryBytes, MaxBacklog * options.SnapshotEveryBytes);
 
     private TimeSpan _nextRequestAt;

@@ -5,24 +5,27 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Appends to the vote log, which JournalLogs.cs describes, and cuts it. It is empty at the start.</summary>
+/// <summary>
+/// Writes the votes of one round as one journal record, which costs less than a record for each (JournalLogs.cs). The
+/// log is empty at the start. A cut empties it again, and moves the votes that are still needed to their own records.
+/// </summary>
 internal sealed class VoteLog(ReplicaContext context, WPaxosOptions options, AcceptorTable table, IWithTimers role)
 {
     /// <summary>A larger vote gains little from sharing a record, and a cut might write it again.</summary>
     private const int MaxVoteBytes = 4 << 10;
 
     /// <summary>The log is cut at the checkpoint threshold divided by this number.</summary>
-    private const int ThresholdShare = 16;
+    private const int ThresholdDivisor = 16;
 
     /// <summary>The log is also cut at this age, so that a deleted value leaves an idle journal.</summary>
     private static readonly TimeSpan s_maxAge = TimeSpan.FromSeconds(4);
 
     private readonly WireWriter _record = new();
-    private long _first;
-    private long _next;
+    private long _firstRecord;
+    private long _nextRecord;
     private long _bytes;
 
-    public bool IsFull => _bytes > 0 && _bytes >= options.SnapshotEveryBytes / ThresholdShare;
+    public bool IsFull => _bytes > 0 && _bytes >= options.SnapshotEveryBytes / ThresholdDivisor;
 
     /// <summary>A cut may write the whole log again in one commit, so a disk with little room gets no log.</summary>
     public bool Takes(Proposal proposal) => JournalLayout.HasLogs(context.Epoch) && proposal.Size <= MaxVoteBytes
@@ -51,7 +54,7 @@ internal sealed class VoteLog(ReplicaContext context, WPaxosOptions options, Acc
             role.Timers.StartSingleTimer(CutVoteLog.Instance, CutVoteLog.Instance, s_maxAge);
         }
 
-        var write = JournalLogs.Append(JournalLogs.VoteLogTable, _next++, _record);
+        var write = JournalLogs.Append(JournalLogs.VoteLogTable, _nextRecord++, _record);
         _bytes += _record.Length;
         _record.Clear();
         return write;
@@ -60,14 +63,14 @@ internal sealed class VoteLog(ReplicaContext context, WPaxosOptions options, Acc
     /// <summary>Returns the writes that empty the log. The caller must persist them together.</summary>
     public List<JournalWrite> Cut()
     {
-        if (_first == _next)
+        if (_firstRecord == _nextRecord)
         {
             return [];
         }
 
         var writes = table.TakeLogged().ConvertAll(WPaxosJournal.Vote);
-        writes.Add(JournalLogs.Cut(JournalLogs.VoteLogTable, _first, _next));
-        (_first, _bytes) = (_next, 0);
+        writes.Add(JournalLogs.Cut(JournalLogs.VoteLogTable, _firstRecord, _nextRecord));
+        (_firstRecord, _bytes) = (_nextRecord, 0);
         return writes;
     }
 }

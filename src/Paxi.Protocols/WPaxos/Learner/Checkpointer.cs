@@ -6,9 +6,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Makes the executed slots durable in slices of a bounded size, and then tells the acceptor and the sync role. Most
-/// slots go to the <see cref="ExecutedLog"/>. An object with any other change is dirty, until a checkpoint writes its
-/// state. A checkpoint of the dirty objects begins:
+/// Makes the executed slots durable, so that the acceptor can delete their votes. It writes slices of a bounded size,
+/// and reports them to the acceptor and the sync role. Most slots go to the <see cref="ExecutedLog"/>. An object with
+/// any other change is dirty, until a checkpoint writes its state. A checkpoint of the dirty objects begins:
 /// <list type="bullet">
 /// <item>after the configured number of slots or bytes;</item>
 /// <item>after a delay, when many objects are dirty, a state was fetched, or results have expired;</item>
@@ -42,9 +42,9 @@ internal sealed class Checkpointer(
 
     /// <summary>
     /// The votes that no checkpoint covers may take the room on the disk divided by this number. After a restart of all
-    /// replicas, each of them is written again, once for each replica that settles it.
+    /// replicas, each of them is written again, once for each replica that proposes it.
     /// </summary>
-    private const int DiskShare = 8;
+    private const int DiskDivisor = 8;
 
     private static readonly TimeSpan s_maxDelay = TimeSpan.FromSeconds(2);
 
@@ -59,12 +59,12 @@ internal sealed class Checkpointer(
     private readonly SortedDictionary<long, Dictionary<ObjectKey, long>> _awaitedSlots = [];
     private readonly Func<long> _storeBytes = () => context.QuotaUsage.Used;
 
-    /// <summary>The requester that waits for a cut of the executed log. A replica has only one compactor.</summary>
+    /// <summary>The requester that waits for the executed log to be truncated. A replica has one compactor.</summary>
     private IActorRef? _compactor;
     private Slice? _writing;
     private int _leftToWrite;
-    private long _slotsSince;
-    private long _bytesSince;
+    private long _unloggedSlots;
+    private long _unloggedBytes;
 
     /// <summary>Whether a checkpoint is due as soon as any object is dirty.</summary>
     private bool _isWanted;
@@ -178,10 +178,10 @@ internal sealed class Checkpointer(
         AnswerRequesters();
         if (_leftToWrite == 0 && IsDue())
         {
-            (_slotsSince, _bytesSince, _leftToWrite, _isWanted, _rewriteAt) = (0, 0, _dirty.Count, false, null);
+            (_unloggedSlots, _unloggedBytes, _leftToWrite, _isWanted, _rewriteAt) = (0, 0, _dirty.Count, false, null);
         }
 
-        _hasRoomForLog = context.DiskBudget.Fits(DiskShare * (log.Bytes + MaxSliceBytes));
+        _hasRoomForLog = context.DiskBudget.Fits(DiskDivisor * (log.Bytes + MaxSliceBytes));
         if (log.IsLong(_storeBytes) || !_hasRoomForLog)
         {
             log.RequestCut();
@@ -196,12 +196,12 @@ internal sealed class Checkpointer(
     private void OnUnlogged(Place place, long bytes, TimeSpan now)
     {
         MarkDirty(place);
-        _slotsSince++;
-        _bytesSince += bytes;
+        _unloggedSlots++;
+        _unloggedBytes += bytes;
         DirtyBytes += bytes;
 
         // Only changes since the last checkpoint began count, and not the objects that it has yet to write.
-        if (Math.Min(_slotsSince, _dirty.Count - _leftToWrite) >= ManyObjects)
+        if (Math.Min(_unloggedSlots, _dirty.Count - _leftToWrite) >= ManyObjects)
         {
             RewriteSoon(now);
         }
@@ -236,7 +236,7 @@ internal sealed class Checkpointer(
 
     private bool IsDue()
     {
-        if (_slotsSince >= options.SnapshotEverySlots || _bytesSince >= options.SnapshotEveryBytes)
+        if (_unloggedSlots >= options.SnapshotEverySlots || _unloggedBytes >= options.SnapshotEveryBytes)
         {
             return true;
         }
@@ -248,7 +248,7 @@ internal sealed class Checkpointer(
         }
 
         // The disk must keep room to write the uncovered votes again after a restart.
-        return DirtyBytes >= MaxSliceBytes && !context.DiskBudget.Fits(DiskShare * DirtyBytes);
+        return DirtyBytes >= MaxSliceBytes && !context.DiskBudget.Fits(DiskDivisor * DirtyBytes);
     }
 
     public void OnPersisted(object token)
@@ -355,8 +355,8 @@ internal sealed class Checkpointer(
         }
 
         // Overwrites make the states smaller than the commands, so the estimate falls at least in proportion.
-        var share = DirtyBytes * _dirty.Count / Math.Max(1, _dirty.Count + places.Count);
-        DirtyBytes = Math.Clamp(DirtyBytes - bytes, 0, share);
+        var proportionalBytes = DirtyBytes * _dirty.Count / Math.Max(1, _dirty.Count + places.Count);
+        DirtyBytes = Math.Clamp(DirtyBytes - bytes, 0, proportionalBytes);
         return (places, writes);
     }
 
@@ -369,7 +369,7 @@ internal sealed class Checkpointer(
 
         foreach (var (token, open) in _awaitedSlots.ToArray())
         {
-            var before = open.Count;
+            var openBefore = open.Count;
             foreach (var place in durable.Places)
             {
                 if (open.TryGetValue(place.Object, out var slot) && place.Slot >= slot)
@@ -378,7 +378,7 @@ internal sealed class Checkpointer(
                 }
             }
 
-            if (open.Count < before)
+            if (open.Count < openBefore)
             {
                 context.Role(WPaxosRoles.Sync).Tell(new CoverAdvanced(durable.Bytes), self);
             }
@@ -391,7 +391,7 @@ internal sealed class Checkpointer(
         }
     }
 
-    /// <summary>A commit on its way to the disk.</summary>
+    /// <summary>A batch of journal writes that is not durable yet.</summary>
     /// <param name="Places">The slots that it makes durable.</param>
     /// <param name="HasDirty">Whether it is part of a checkpoint of the dirty objects.</param>
     private sealed record Slice(IReadOnlyList<Place> Places, int Bytes, bool HasDirty);

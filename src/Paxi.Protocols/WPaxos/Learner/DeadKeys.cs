@@ -3,7 +3,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Tracks the executed keys that a sweep could erase, and since when each has been unchanged.</summary>
+/// <summary>
+/// Tracks the dead keys, such as deleted keys and released locks, and since when each has been unchanged. They use
+/// memory until a sweep, the garbage collection in SweepMessages.cs, erases them.
+/// </summary>
 internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
 {
     private const int MaxSessions = 1 << 15;
@@ -15,12 +18,12 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
     /// </summary>
     private Dictionary<ulong, long> _finished = [];
 
-    private Dictionary<ulong, long> _finishedBefore = [];
+    private Dictionary<ulong, long> _olderFinished = [];
 
     public long Bytes { get; private set; }
 
     /// <summary>The sessions that have written recently, with their last finished commands.</summary>
-    public IEnumerable<KeyValuePair<ulong, long>> Sessions => _finishedBefore.Concat(_finished);
+    public IEnumerable<KeyValuePair<ulong, long>> Sessions => _olderFinished.Concat(_finished);
 
     /// <summary>Call this after each change of the key's state.</summary>
     public void Note(ObjectKey key, TimeSpan now)
@@ -39,10 +42,10 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
         {
             if (_finished.Count == MaxSessions)
             {
-                (_finishedBefore, _finished) = (_finished, []);
+                (_olderFinished, _finished) = (_finished, []);
             }
 
-            _finished[reader.Session] = Math.Max(reader.Lowest - 1, FinishedBy(reader.Session));
+            _finished[reader.Session] = Math.Max(reader.Lowest - 1, LastFinishedSequence(reader.Session));
         }
     }
 
@@ -65,8 +68,8 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
     }
 
     private bool IsFinished(ObjectKey key) =>
-        states.RemainsOf(key).Sessions.All(session => session.Value <= FinishedBy(session.Key));
+        states.RemainsOf(key).Sessions.All(session => session.Value <= LastFinishedSequence(session.Key));
 
-    private long FinishedBy(ulong session) =>
-        _finished.TryGetValue(session, out var sequence) ? sequence : _finishedBefore.GetValueOrDefault(session);
+    private long LastFinishedSequence(ulong session) =>
+        _finished.TryGetValue(session, out var sequence) ? sequence : _olderFinished.GetValueOrDefault(session);
 }

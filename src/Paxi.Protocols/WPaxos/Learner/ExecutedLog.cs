@@ -6,9 +6,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Prepares the writes of the executed log, which JournalLogs.cs describes, for <see cref="Checkpointer"/>. An object
-/// is <i>behind</i> while its checkpoint lacks a logged slot, or has an expired result. A cut writes the checkpoints of
-/// the objects that were behind when it began, and then deletes the records from before that time.
+/// A log of executed slots, which makes them durable at less cost than a checkpoint of each written object.
+/// <see cref="Checkpointer"/> writes it, and JournalLogs.cs has the format. An object is <i>behind</i> while its
+/// checkpoint lacks a logged slot, or has an expired result. A <i>cut</i> truncates the log: it writes the checkpoints
+/// of the objects that were behind when it began, and then deletes the records from before that time.
 /// <para>
 /// A cut begins when the log has three slots for each object, or is as large as the store, within the bounds below. So
 /// an object is written about once for three or four slots, and a restart takes time in proportion to the store. A cut
@@ -52,8 +53,8 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
     private readonly List<Place> _unwritten = [];
     private WireWriter _record = new();
     private Cut? _cut;
-    private long _first;
-    private long _next;
+    private long _firstRecord;
+    private long _nextRecord;
 
     /// <summary>What was logged since the last cut began.</summary>
     private (long Slots, long Bytes) _added;
@@ -100,10 +101,10 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
             _recordDueAt = now + s_maxRecordDelay;
         }
 
-        var before = _record.Length;
+        var lengthBefore = _record.Length;
         WPaxosWire.WriteProposal(executed, _record);
         _unwritten.Add(executed.Place);
-        _added = (_added.Slots + 1, _added.Bytes + _record.Length - before);
+        _added = (_added.Slots + 1, _added.Bytes + _record.Length - lengthBefore);
         table.Advance(executed.Place, isDirty: false);
         MarkBehind(executed.Place.Object, now);
         return true;
@@ -112,8 +113,8 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
     /// <summary>Call this for each record that a starting learner finds.</summary>
     public void OnRead(LogRecord<Proposal> record, TimeSpan now)
     {
-        _first = _first == _next ? record.Number : _first;
-        _next = record.Number + 1;
+        _firstRecord = _firstRecord == _nextRecord ? record.Number : _firstRecord;
+        _nextRecord = record.Number + 1;
         _added = (_added.Slots + record.Items.Count, _added.Bytes + record.Bytes);
         _cutDueAt ??= now + MaxAge;
     }
@@ -158,7 +159,7 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
             return;
         }
 
-        writes.Add(JournalLogs.Append(JournalLogs.ExecutedLogTable, _next++, _record));
+        writes.Add(JournalLogs.Append(JournalLogs.ExecutedLogTable, _nextRecord++, _record));
         places.AddRange(_unwritten);
         _unwritten.Clear();
         _record.Clear();
@@ -177,7 +178,7 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
     {
         if (_cut is null && HasCutToDo)
         {
-            _cut = new Cut(_next, epoch, _added.Bytes) { Left = _behind.Count };
+            _cut = new Cut(_nextRecord, epoch, _added.Bytes) { Left = _behind.Count };
             (_added, _unloggedBytes, _cutDueAt) = (default, 0, null);
         }
 
@@ -198,9 +199,9 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
 
         if (cut.Left == 0)
         {
-            writes.Add(JournalLogs.Cut(JournalLogs.ExecutedLogTable, _first, cut.End));
-            writes.Add(JournalLogs.Cut(JournalLogs.ErasedTable, 0, (cut.End == _next ? epoch : cut.Epoch) + 1));
-            (_first, _cut) = (cut.End, null);
+            writes.Add(JournalLogs.Cut(JournalLogs.ExecutedLogTable, _firstRecord, cut.End));
+            writes.Add(JournalLogs.Cut(JournalLogs.ErasedTable, 0, (cut.End == _nextRecord ? epoch : cut.Epoch) + 1));
+            (_firstRecord, _cut) = (cut.End, null);
             _behind.TrimExcess();
         }
     }

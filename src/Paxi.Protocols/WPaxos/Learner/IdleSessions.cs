@@ -6,9 +6,10 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Finds the idle sessions of keys that have many, and has them retired and then trimmed (RetirementMessages.cs). It
-/// inspects a key only after a write, so keys that nobody writes cost nothing. It lives in memory across epochs.
-/// After a restart, the same sessions are retired again.
+/// Keeps the records of idle client sessions from accumulating in keys. It has such sessions retired, so that replicas
+/// refuse their old writes, and then trimmed from the keys (RetirementMessages.cs). It inspects a key only after a
+/// write, so keys that nobody writes cost nothing. It lives in memory across epochs. After a restart, the same sessions
+/// are retired again.
 /// </summary>
 internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
 {
@@ -79,7 +80,7 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
             }
             else
             {
-                See(session.Key, session.Value, now);
+                RecordSequence(session.Key, session.Value, now);
                 var idleFor = _seen.TryGetValue(session.Key, out var seen) ? now - seen.Since : TimeSpan.Zero;
                 idleCount += idleFor >= IdleTime ? 1 : 0;
                 expiredCount += idleFor >= options.ResultRetention ? 1 : 0;
@@ -120,9 +121,10 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
         }
 
         _requestedAt = now;
-        if (IdleSince(now - ((_hasCrowdedKey ? 1 : 2) * IdleTime)).Count >= MinCount)
+        if (SessionsIdleSince(now - ((_hasCrowdedKey ? 1 : 2) * IdleTime)).Count >= MinCount)
         {
-            context.Role(WPaxosRoles.Sweeper).Tell(new RetireSessions(IdleSince(now - IdleTime)), ActorRefs.NoSender);
+            context.Role(WPaxosRoles.Sweeper)
+                .Tell(new RetireSessions(SessionsIdleSince(now - IdleTime)), ActorRefs.NoSender);
         }
     }
 
@@ -189,8 +191,8 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
         }
 
         // Clients that start together share slots, so a few slots can add many sessions.
-        var isDue = _inspected.TryGetValue(key, out var before)
-            ? Math.Abs(count - before) >= CrowdedCount / 4
+        var isDue = _inspected.TryGetValue(key, out var previousCount)
+            ? Math.Abs(count - previousCount) >= CrowdedCount / 4
             : _inspected.Count < MaxInspectedKeys;
         if (isDue)
         {
@@ -207,15 +209,15 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
             return;
         }
 
-        _idleCounts.Remove(key, out var before);
-        _idleBytes += (count - before) * RecordBytes;
+        _idleCounts.Remove(key, out var previousCount);
+        _idleBytes += (count - previousCount) * RecordBytes;
         if (count > 0)
         {
             _idleCounts.Add(key, count);
         }
     }
 
-    private void See(ulong session, long sequence, TimeSpan now)
+    private void RecordSequence(ulong session, long sequence, TimeSpan now)
     {
         if (_seen.TryGetValue(session, out var seen) ? sequence > seen.Sequence : _seen.Count < MaxSessions)
         {
@@ -223,7 +225,7 @@ internal sealed class IdleSessions(WPaxosOptions options, ObjectStates states)
         }
     }
 
-    private List<KeyValuePair<ulong, long>> IdleSince(TimeSpan time) =>
+    private List<KeyValuePair<ulong, long>> SessionsIdleSince(TimeSpan time) =>
     [
         .. _seen.Where(seen => seen.Value.Since <= time)
             .Select(static seen => KeyValuePair.Create(seen.Key, seen.Value.Sequence)),

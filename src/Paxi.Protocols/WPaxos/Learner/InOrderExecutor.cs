@@ -23,7 +23,7 @@ internal sealed class InOrderExecutor(
 
     // The results that the current message has produced, the last place that added any, and their expected number.
     private ResultBlocks? _results;
-    private Place _answered;
+    private Place _resultPlace;
     private int _expectedResults;
 
     public int WaitingCount => _waiting.Count;
@@ -87,7 +87,7 @@ internal sealed class InOrderExecutor(
         if (isOwn && !proposal.Batch.IsNoOp)
         {
             _results ??= new ResultBlocks(Math.Max(_expectedResults, proposal.Batch.Count));
-            _answered = proposal.Place;
+            _resultPlace = proposal.Place;
         }
 
         states.Execute(proposal, isOwn ? _results : null);
@@ -136,7 +136,7 @@ internal sealed class InOrderExecutor(
             if (blocks.Length > 0)
             {
                 context.Role(KernelRoles.Gateway)
-                    .Tell(new Executed(_answered.Slot, _answered.Ballot, _answered.Slot, blocks), self);
+                    .Tell(new Executed(_resultPlace.Slot, _resultPlace.Ballot, _resultPlace.Slot, blocks), self);
             }
         }
 

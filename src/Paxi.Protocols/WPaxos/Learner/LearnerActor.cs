@@ -22,7 +22,7 @@ namespace Paxi.Protocols.WPaxos;
 /// LearnerReads    answers the reads and scans of clients
 /// ObjectChanges   reports changes to watches
 /// BackupRecorder  lists the keys and records the transactions for a backup
-/// LearnerPause    defers messages while a backup confirms its cut
+/// LearnerPause    defers messages while a backup confirms that its snapshot is consistent
 /// ObjectResults   expires the results that are kept for retries
 /// KeyTrimmer      finds the keys that have too many old versions
 /// Ties            tracks the objects that transactions have locked
@@ -57,13 +57,13 @@ internal sealed class LearnerActor : RoleActor
     private readonly StateReader _reader;
     private readonly SplitStates _split = new();
     private readonly ObjectChanges _changes;
-    private readonly ObjectResults _retained;
+    private readonly ObjectResults _results;
     private readonly KeyTrimmer _trimmer;
     private readonly Ties _ties;
     private readonly BackupRecorder _backups;
     private readonly LearnerPause _pause;
     private readonly LearnerSweep _sweep;
-    private readonly IdleSessions _idle;
+    private readonly IdleSessions _idleSessions;
     private bool _isHandlingMessage;
     private long _invalidCount;
 
@@ -92,13 +92,13 @@ internal sealed class LearnerActor : RoleActor
         _ties = new Ties(context, options, _table, this, clock);
         _log = retained?.Log ?? new ExecutedLog(options, _table);
         _checkpointer = new Checkpointer(context, options, _table, states, _ties, _log, Self);
-        _retained = new ObjectResults(context, options, states, _checkpointer, this, clock, retained?.Expiry);
+        _results = new ObjectResults(context, options, states, _checkpointer, this, clock, retained?.Expiry);
         var dead = retained?.DeadKeys ?? new DeadKeys(options, states);
-        _idle = retained?.Idle ?? new IdleSessions(options, states);
-        _sweep = new LearnerSweep(context, states, _table, _ties, dead, _idle);
+        _idleSessions = retained?.Idle ?? new IdleSessions(options, states);
+        _sweep = new LearnerSweep(context, states, _table, _ties, dead, _idleSessions);
         _catchUp = new LearnerCatchUp(options, _table, fetch, bulk, _comparer, this, Tick.Instance, clock);
-        _states = new LearnerStates(context, _table, states, _changes, _ties, _checkpointer, _retained, _recent, dead,
-            _idle, _catchUp, _backups, clock, Context.GetLogger());
+        _states = new LearnerStates(context, _table, states, _changes, _ties, _checkpointer, _results, _recent, dead,
+            _idleSessions, _catchUp, _backups, clock, Context.GetLogger());
         _executor = new InOrderExecutor(context, _table, _states, _catchUp, Self);
         _reads = new LearnerReads(context, _table, states, _ties, Self);
         _reader = new StateReader(context, _table, states, _ties, _states.Executor);
@@ -126,7 +126,7 @@ internal sealed class LearnerActor : RoleActor
         }
 
         _readiness.Start();
-        _retained.Start();
+        _results.Start();
     }
 
     protected override void OnReceive(object message)
@@ -189,7 +189,7 @@ internal sealed class LearnerActor : RoleActor
                 _backups.Expire(Now);
                 if (!_readiness.DelaysSweep(isUrgent: false))
                 {
-                    _idle.RequestSweepIfDue(_context, Now);
+                    _idleSessions.RequestSweepIfDue(_context, Now);
                 }
 
                 sender.Tell(_readiness.Summary() with { Reached = query.Reached }, Self);
@@ -236,7 +236,7 @@ internal sealed class LearnerActor : RoleActor
                 _ties.CheckDeadlines();
                 break;
             case ObjectResults.ExpiryDue:
-                _retained.OnExpiryDue();
+                _results.OnExpiryDue();
                 break;
             case Tick:
                 _catchUp.OnTick();
@@ -306,7 +306,7 @@ internal sealed class LearnerActor : RoleActor
         {
             // The key-value store's tables pass to the next learner in memory. If TryKeep cannot arrange that, the next
             // learner loads the journal and must catch up again.
-            _readiness.HasCaughtUp &= _sweep.TryKeep(_checkpointer, _retained.Expiry, _log);
+            _readiness.HasCaughtUp &= _sweep.TryKeep(_checkpointer, _results.Expiry, _log);
             RetainedTables.Keep(_context, _recent);
             RetainedTables.Keep(_context, _backups);
         }

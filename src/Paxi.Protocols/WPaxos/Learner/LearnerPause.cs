@@ -3,8 +3,9 @@ using Akka.Actor;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Defers the learner's messages while a backup confirms its cut. They keep their order, and are lost if the epoch
-/// ends, like those in a mailbox. So the other roles see only a slow learner.
+/// Defers the learner's messages, so that no key changes while a backup confirms that its snapshot (its cut) is
+/// consistent. The messages keep their order, and are lost if the epoch ends, like those in a mailbox. So the other
+/// roles see only a slow learner.
 /// </summary>
 /// <param name="limit">The longest pause, whatever the backups ask for.</param>
 /// <param name="handle">Handles a deferred message from a sender.</param>

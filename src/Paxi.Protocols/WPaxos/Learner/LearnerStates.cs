@@ -37,7 +37,7 @@ internal sealed class LearnerStates(
         backups.BeforeChange(key);
         if (proposal.Share is null && ties.Count == 0 && proposal.Stamp == _stamp)
         {
-            // In the common case, no transaction is in progress, and the proposal is neither outdated nor a trim.
+            // Usually no transaction is in progress, and the proposal neither predates a sweep nor trims sessions.
             states.Execute([key], proposal.Batch, results);
             OnExecuted(proposal);
         }
@@ -151,16 +151,16 @@ internal sealed class LearnerStates(
         states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
         dead.Note(place.Object, now);
 
-        // Their queues keep the name for long.
-        var kept = place with { Object = table.Intern(place.Object) };
-        retained.Track(kept.Object);
-        recent.Add(kept, now);
+        // These two keep the key for a long time, so they get the instance that the table already has.
+        var interned = place with { Object = table.Intern(place.Object) };
+        retained.Track(interned.Object);
+        recent.Add(interned, now);
         idle.OnExecuted(context, place, now);
         catchUp.OnExecuted(place);
         ties.OnExecuted(place);
     }
 
-    /// <summary>Restores an object's state and its tie from another replica or a checkpoint.</summary>
+    /// <summary>Restores an object's state and its transaction lock (tie) from a peer or a checkpoint.</summary>
     /// <exception cref="WireFormatException">The bytes are not the state of an object. Nothing was changed.</exception>
     private void RestoreWithTie(ObjectKey key, ReadOnlyMemory<byte> tied)
     {

@@ -11,7 +11,10 @@ internal sealed record RetainedLearner(
     ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys, IdleSessions Idle,
     ExecutedLog Log, List<FrozenLog> Erased, bool HasMissedChanges);
 
-/// <summary>The learner's part in a sweep, which SweepMessages.cs describes.</summary>
+/// <summary>
+/// The learner's part in a sweep, the garbage collection of dead keys (SweepMessages.cs). Keys are erased between two
+/// epochs, so this class also passes the learner's tables to the next epoch.
+/// </summary>
 internal sealed class LearnerSweep(
     ReplicaContext context, ObjectStates states, LearnerTable table, Ties ties, DeadKeys dead, IdleSessions idle)
 {

@@ -9,9 +9,9 @@ namespace Paxi.Protocols.WPaxos;
 /// The last executed slot of each object, like Raft's applied index, with digests for comparing two replicas. An object
 /// costs a row of 36 bytes, its name, and the row's number in a hash bucket.
 /// <code>
-/// name    := StableHash of the object
-/// bucket  := the highest 8 bits of name
-/// digest  := the sum over the objects of mix(name + slot × odd constant), for the table and for each bucket
+/// hash    := StableHash of the object
+/// bucket  := the highest 8 bits of hash, which is hash >> 56
+/// digest  := the sum over the objects of mix(hash + slot × odd constant), for the table and for each bucket
 /// </code>
 /// All replicas compute the same digests, so two tables are equal if their digests are, except for a collision, which
 /// the next change resolves.
@@ -55,14 +55,14 @@ internal sealed class LearnerTable
                 $"object {place.Object} would go back from slot {row.Slot} to {place.Slot}");
         }
 
-        var name = StableHash.Of(place.Object);
+        var keyHash = StableHash.Of(place.Object);
         if (!isKnown)
         {
-            _buckets[name >> 56].Add(number);
+            _buckets[keyHash >> 56].Add(number);
         }
 
-        var change = Hash(name, place.Slot) - (isKnown ? Hash(name, row.Slot) : 0);
-        _digests[name >> 56] += change;
+        var change = DigestTerm(keyHash, place.Slot) - (isKnown ? DigestTerm(keyHash, row.Slot) : 0);
+        _digests[keyHash >> 56] += change;
         Digest += change;
         Slots += place.Slot - row.Slot;
         var becomesDirty = isDirty && !row.IsDirty;
@@ -78,10 +78,10 @@ internal sealed class LearnerTable
             return;
         }
 
-        var (name, slot, last) = (StableHash.Of(key), _rows[number].Slot, _rows.Count - 1);
-        _digests[name >> 56] -= Hash(name, slot);
-        (Digest, Slots) = (Digest - Hash(name, slot), Slots - slot);
-        _buckets[name >> 56].Remove(number);
+        var (keyHash, slot, last) = (StableHash.Of(key), _rows[number].Slot, _rows.Count - 1);
+        _digests[keyHash >> 56] -= DigestTerm(keyHash, slot);
+        (Digest, Slots) = (Digest - DigestTerm(keyHash, slot), Slots - slot);
+        _buckets[keyHash >> 56].Remove(number);
         if (number < last)
         {
             _buckets[StableHash.Of(_rows.KeyAt(last)) >> 56].Renumber(last, number);
@@ -162,8 +162,10 @@ internal sealed class LearnerTable
         return low;
     }
 
-    private static ulong Hash(ulong name, long slot) => StableHash.Mix(name + ((ulong)slot * 0x9E37_79B9_7F4A_7C15));
+    private static ulong DigestTerm(ulong keyHash, long slot) =>
+        StableHash.Mix(keyHash + ((ulong)slot * 0x9E37_79B9_7F4A_7C15));
 
+    /// <summary>A row. To save memory, the slot shares a word with two flags: bit 1 is behind, bit 0 dirty.</summary>
     private readonly struct LearnerRow(long slot, Ballot ballot, bool isDirty, bool isBehind)
     {
         private readonly ulong _packed = ((ulong)slot << 2) | (isBehind ? 2UL : 0) | (isDirty ? 1UL : 0);

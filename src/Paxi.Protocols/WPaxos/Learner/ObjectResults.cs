@@ -6,7 +6,7 @@ using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Expires the results that the objects keep for the retries of their clients.</summary>
+/// <summary>Expires the command results that objects keep to answer retries, which bounds their memory.</summary>
 internal sealed class ObjectResults
 {
     private readonly ReplicaContext _context;

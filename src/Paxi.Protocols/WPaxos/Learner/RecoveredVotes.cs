@@ -38,7 +38,7 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
     /// <summary>Call it after the checkpoints are in the table.</summary>
     public void Load()
     {
-        foreach (var votes in WPaxosJournal.ReadVotes(context.Store).Where(vote => IsOpen(vote.Place))
+        foreach (var votes in WPaxosJournal.ReadVotes(context.Store).Where(vote => IsUnexecuted(vote.Place))
             .GroupBy(static vote => vote.Place.Object, static vote => (vote.Place, vote.Proposal.Size)))
         {
             _waiting.Enqueue(new OpenObject(votes.Last().Place, votes.Sum(static vote => (long)vote.Size)));
@@ -64,13 +64,13 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
             _progressAt = _hasTimedOut ? now : _progressAt;
         }
 
-        var before = Count;
-        _settling.RemoveAll(open => !IsOpen(open.Last));
+        var countBefore = Count;
+        _settling.RemoveAll(open => !IsUnexecuted(open.Last));
         _settling.FindAll(open => open.Deadline <= now).ForEach(_waiting.Enqueue);
         _settling.RemoveAll(open => open.Deadline <= now);
         SettleNext(now);
         var hasQuorum = context.KeyQuorums.Groups.Any(group => group.Quorums.IsPhase2Quorum(reached));
-        _progressAt = Count < before || !hasQuorum ? now : _progressAt ?? now;
+        _progressAt = Count < countBefore || !hasQuorum ? now : _progressAt ?? now;
         if (now - _progressAt > ElectionTimeoutsWithoutProgress * options.ElectionTimeout)
         {
             _hasTimedOut = true;
@@ -86,7 +86,7 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
         var bytes = _settling.Sum(static open => open.Bytes);
         while (_settling.Count < MaxSettling && bytes < MaxSettlingBytes && _waiting.TryDequeue(out var open))
         {
-            if (!IsOpen(open.Last))
+            if (!IsUnexecuted(open.Last))
             {
                 continue;
             }
@@ -110,7 +110,7 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
         }
     }
 
-    private bool IsOpen(Place vote) => vote.Slot > table.Executed(vote.Object);
+    private bool IsUnexecuted(Place vote) => vote.Slot > table.Executed(vote.Object);
 
     /// <summary>An object's last vote, and the size of all its votes.</summary>
     private readonly record struct OpenObject(Place Last, long Bytes, TimeSpan Deadline = default);

@@ -6,8 +6,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Applies a slot to an object that may be in a transaction. A <see cref="Share"/> is a transaction's log record, and
-/// an object's tie is the hold or commit in its last slot. See "Transactions" in WPaxosMessages.cs.
+/// Applies a decided slot to an object, including the slots that hold a transaction's log record, a
+/// <see cref="Share"/>. A hold is the prepare record of the two-phase commit, and a release applies it. An object's tie
+/// is the hold or commit in its last slot, which locks the object. See "Transactions" in WPaxosMessages.cs.
 /// </summary>
 /// <param name="complete">Called when the slot has taken effect.</param>
 internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complete)
@@ -32,11 +33,11 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
         switch (share?.Kind)
         {
             case ShareKind.Commit when share.HasChanges:
-                Apply(key, share);
+                ApplyChanges(key, share);
                 complete(proposal);
                 return share.Of(ShareKind.Commit);
             case ShareKind.Release when tie!.HasChanges:
-                Apply(key, tie);
+                ApplyChanges(key, tie);
                 break;
             case ShareKind.Commit:
                 ExecuteForOneObject(proposal, share, proposal.Batch, results);
@@ -51,7 +52,7 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
                 states.Refuse(key, proposal.Batch, share.States[0].Span, results);
                 break;
             case null when (proposal.Stamp?.Epoch ?? 0) < states.TrimmedIn(key):
-                // Phase 1 has revived a vote from before the trim. It may repeat commands that the key has forgotten.
+                // This vote predates a trim of sessions, and may repeat commands that the key has forgotten.
                 break;
             case null when proposal.Stamp is { Retired.Count: > 0 } trim:
                 states.TrimSessions(key, trim.Retired, trim.Epoch);
@@ -85,7 +86,7 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
         }
     }
 
-    private void Apply(ObjectKey key, Share share)
+    private void ApplyChanges(ObjectKey key, Share share)
     {
         foreach (var change in share.States)
         {
@@ -100,10 +101,10 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
     private void ExecuteForOneObject(Proposal proposal, Share share, Batch command, ResultBlocks? results)
     {
         var objects = share.Objects();
-        var own = Array.ConvertAll(objects, key => key == proposal.Place.Object ? default : StateOf(key));
+        var savedStates = Array.ConvertAll(objects, key => key == proposal.Place.Object ? default : StateOf(key));
         Replace(objects, share.States, except: proposal.Place.Object);
         states.Execute(objects, command, results);
         complete(proposal);
-        Replace(objects, own, except: proposal.Place.Object);
+        Replace(objects, savedStates, except: proposal.Place.Object);
     }
 }

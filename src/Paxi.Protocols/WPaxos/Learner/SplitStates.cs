@@ -4,8 +4,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Splits and joins an <see cref="ObjectState"/> that exceeds a frame. A key with all its versions fits into one, and
-/// so does a hold, but not always both together. If a part is lost, the receiver requests the state again.
+/// Splits an <see cref="ObjectState"/> that exceeds a network frame into the key's data and its tie (the transaction
+/// record that locks it), and joins the two again. A key with all its versions fits into a frame, and so does a tie,
+/// but not always both together. If a part is lost, the receiver requests the state again.
 /// </summary>
 internal sealed class SplitStates
 {
@@ -19,11 +20,11 @@ internal sealed class SplitStates
             return [state];
         }
 
-        var own = WPaxosWire.ReadTie(state.State).State;
+        var data = WPaxosWire.ReadTie(state.State).State;
         return
         [
-            new StatePart(state.From, state.Place, IsTie: true, state.State[..^own.Length]),
-            new StatePart(state.From, state.Place, IsTie: false, own),
+            new StatePart(state.From, state.Place, IsTie: true, state.State[..^data.Length]),
+            new StatePart(state.From, state.Place, IsTie: false, data),
         ];
     }
 
@@ -36,7 +37,7 @@ internal sealed class SplitStates
             return null;
         }
 
-        var (tie, own) = part.IsTie ? (part, other) : (other, part);
-        return new ObjectState(part.From, part.Place, (byte[])[.. tie.Bytes.Span, .. own.Bytes.Span]);
+        var (tie, data) = part.IsTie ? (part, other) : (other, part);
+        return new ObjectState(part.From, part.Place, (byte[])[.. tie.Bytes.Span, .. data.Bytes.Span]);
     }
 }

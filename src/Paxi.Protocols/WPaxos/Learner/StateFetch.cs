@@ -6,10 +6,10 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Fetches the states of objects from other replicas. Each object is requested from one replica at a time, and one
-/// message covers many objects. If a replica is silent or has nothing newer, the next one is tried. An unsuccessful
-/// round over all replicas is followed by a pause, and the object is dropped after several rounds. A replica that is
-/// ahead reveals that again, through the next decision or its table.
+/// Fetches the states of objects in which this replica has missed slots. Each object is requested from one replica at a
+/// time, and one message covers many objects. If a replica is silent or has nothing newer, the next one is tried. An
+/// unsuccessful round over all replicas is followed by a pause, and the object is dropped after several rounds. A
+/// replica that is ahead reveals that again, through the next decision or its table.
 /// </summary>
 internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
 {
@@ -34,13 +34,13 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
     private readonly int _peerCount = context.Members.Length - (context.Quorums.IndexOf(context.Self) >= 0 ? 1 : 0);
 
     /// <summary>The number of objects in the last requests, and of answers since then.</summary>
-    private (int Asked, int Answered) _last;
+    private (int Asked, int Answered) _lastRequests;
 
     /// <summary>Prepares and votes wait behind the states on a slow link, so few of them are in flight there.</summary>
     private readonly CongestionWindow _window = new(timeout);
 
     /// <summary>The average size of the recent states, which is the estimate for those in flight.</summary>
-    private long _stateBytes;
+    private long _averageStateBytes;
 
     public int Count => _wanted.Count;
 
@@ -51,7 +51,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
     /// delay the others. Scanning all objects after every answer would cost too much.
     /// </summary>
     public bool ShouldRequestMore =>
-        Count > 0 && (InFlight == 0 || 2 * _last.Answered >= Math.Max(_last.Asked, MaxPerRequest));
+        Count > 0 && (InFlight == 0 || 2 * _lastRequests.Answered >= Math.Max(_lastRequests.Asked, MaxPerRequest));
 
     /// <summary>The number of objects for which the queue had no room, or which no replica sent.</summary>
     public long Dropped { get; private set; }
@@ -68,12 +68,12 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         {
             if (slot > wanted.Slot)
             {
-                (wanted.Slot, wanted.Ahead) = (slot, Index(peer));
+                (wanted.Slot, wanted.Ahead) = (slot, PeerIndexOf(peer));
             }
 
             if (!wanted.IsInFlight && due < wanted.Due)
             {
-                (wanted.Due, wanted.Peer) = (due, Index(peer));
+                (wanted.Due, wanted.Peer) = (due, PeerIndexOf(peer));
             }
         }
         else if (_wanted.Count >= MaxWanted)
@@ -82,7 +82,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         }
         else if (_peerCount > 0)
         {
-            wanted = new Wanted(key) { Slot = slot, Peer = Index(peer), Ahead = Index(peer), Due = due };
+            wanted = new Wanted(key) { Slot = slot, Peer = PeerIndexOf(peer), Ahead = PeerIndexOf(peer), Due = due };
             _wanted.Add(key, wanted);
             _order.Add(wanted);
         }
@@ -94,11 +94,11 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
     /// <summary>Measures an answer. Call it before the state is restored, which ends its fetch.</summary>
     public void Measure(ObjectState state, TimeSpan now)
     {
-        _stateBytes += (state.SizeHint - _stateBytes) / 4;
+        _averageStateBytes += (state.SizeHint - _averageStateBytes) / 4;
         if (_wanted.TryGetValue(state.Place.Object, out var wanted) && wanted.IsInFlight)
         {
             var askedAt = wanted.Due - timeout;
-            _window.OnAnswered(state.SizeHint, wanted.Position * _stateBytes, (now - askedAt).Ticks, now.Ticks);
+            _window.OnAnswered(state.SizeHint, wanted.Position * _averageStateBytes, (now - askedAt).Ticks, now.Ticks);
         }
     }
 
@@ -117,7 +117,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
     /// </summary>
     public void Answered(ObjectKey key, ReplicaId peer, TimeSpan now, LearnerTable table)
     {
-        _last.Answered++;
+        _lastRequests.Answered++;
         if (_wanted.TryGetValue(key, out var wanted) && wanted.IsInFlight && context.Members[wanted.Peer] == peer)
         {
             (wanted.Peer, wanted.Due) = (wanted.Ahead, now + timeout);
@@ -129,23 +129,23 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
     public void Ask(TimeSpan now, LearnerTable table)
     {
         var requests = new List<Place>?[context.Members.Length];
-        var retained = 0;
-        _last = default;
+        var keptCount = 0;
+        _lastRequests = default;
         for (var index = 0; index < _order.Count; index++)
         {
             var wanted = _order[index];
-            if (!wanted.IsRemoved && wanted.Due <= now && !IsQueued(wanted, now))
+            if (!wanted.IsRemoved && wanted.Due <= now && !MayBeQueuedOnLink(wanted, now))
             {
                 Ask(wanted, now, table, requests);
             }
 
             if (!wanted.IsRemoved)
             {
-                _order[retained++] = wanted;
+                _order[keptCount++] = wanted;
             }
         }
 
-        _order.RemoveRange(retained, _order.Count - retained);
+        _order.RemoveRange(keptCount, _order.Count - keptCount);
         for (var member = 0; member < requests.Length; member++)
         {
             if (requests[member] is { Count: > 0 } places)
@@ -161,7 +161,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         {
             wanted.IsInFlight = false;
             InFlight--;
-            wanted.Peer = Next(wanted.Peer);
+            wanted.Peer = NextPeer(wanted.Peer);
             wanted.FailedRequests++;
             if (wanted.FailedRequests >= MaxRounds * _peerCount)
             {
@@ -187,15 +187,15 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
             wanted.IsInFlight = true;
             wanted.Due = now + timeout;
             wanted.Position = ++InFlight;
-            _last.Asked++;
+            _lastRequests.Asked++;
         }
     }
 
     private bool IsCongested(int peer, TimeSpan now) =>
-        InFlight * Math.Max(_stateBytes, MinStateBytes) >= _window.LimitAt(now.Ticks)
+        InFlight * Math.Max(_averageStateBytes, MinStateBytes) >= _window.LimitAt(now.Ticks)
         && context.Saturation.MayBeQueued(now, now, context.Members[peer]);
 
-    private bool IsQueued(Wanted wanted, TimeSpan now) => wanted.IsInFlight
+    private bool MayBeQueuedOnLink(Wanted wanted, TimeSpan now) => wanted.IsInFlight
         && now - wanted.Due < MaxQueuedTimeouts * timeout
         && context.Saturation.MayBeQueued(wanted.Due - timeout, now, context.Members[wanted.Peer]);
 
@@ -210,10 +210,10 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         }
     }
 
-    private int Index(ReplicaId peer) =>
-        context.Quorums.IndexOf(peer) is >= 0 and var index && index != _self ? index : Next(_self);
+    private int PeerIndexOf(ReplicaId peer) =>
+        context.Quorums.IndexOf(peer) is >= 0 and var index && index != _self ? index : NextPeer(_self);
 
-    private int Next(int member)
+    private int NextPeer(int member)
     {
         var next = (member + 1) % context.Members.Length;
         return next == _self ? (next + 1) % context.Members.Length : next;

@@ -5,7 +5,11 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Serializes the states of objects for peers that lack them, and for transactions.</summary>
+/// <summary>
+/// Answers requests for the learner's executed state: from peers that must catch up, and from the router, for quorum
+/// reads and for the dry runs of transactions. A place is an object with a slot (log index) and a ballot. An object's
+/// tie is the transaction record that locks it, if any, and is sent with its state.
+/// </summary>
 internal sealed class StateReader(
     ReplicaContext context, LearnerTable table, ObjectStates states, Ties ties, SlotExecutor executor)
 {
@@ -13,8 +17,9 @@ internal sealed class StateReader(
     private const int MaxAnswerBytes = 4 << 20;
 
     /// <summary>
-    /// The limit for a transaction's whole states below feature level 6, where its brief holds carry them. The largest
-    /// transaction has 32 MiB with the default of 16 versions, and an acceptor has room for 64 MiB.
+    /// The limit for the states of a transaction's objects, including old versions and sessions. It applies below
+    /// feature level 6, where a prepare record may carry a whole state (<see cref="Share.IsBrief"/>). The largest
+    /// transaction has 32 MiB with the default of 16 versions, and an acceptor has room for 64 MiB of votes.
     /// </summary>
     private const int MaxTransactionBytes = 48 << 20;
 
@@ -33,7 +38,7 @@ internal sealed class StateReader(
             var place = table.Find(request.Places[index].Object);
             if (place.Slot > request.Places[index].Slot)
             {
-                var state = StateToSend(place.Object);
+                var state = SerializeWithTie(place.Object);
                 bytes += state.Length;
                 foreach (var message in SplitStates.Split(new ObjectState(context.Self, place, state)))
                 {
@@ -43,16 +48,17 @@ internal sealed class StateReader(
         }
     }
 
+    /// <summary>Sends many states in one answer. The peer fetches those that are too large separately.</summary>
     public void OnBulkRequest(BulkStateRequest request)
     {
-        var (sent, handled, room) = (new List<ObjectState>(), 0, BulkFetch.MaxBytes);
-        while (room > 0 && handled < Math.Min(request.Places.Count, BulkFetch.MaxPerRequest))
+        var (sent, handled, bytesLeft) = (new List<ObjectState>(), 0, BulkFetch.MaxBytes);
+        while (bytesLeft > 0 && handled < Math.Min(request.Places.Count, BulkFetch.MaxPerRequest))
         {
-            var known = request.Places[handled++];
-            if (table.Find(known.Object) is var place && place.Slot > known.Slot)
+            var peerPlace = request.Places[handled++];
+            if (table.Find(peerPlace.Object) is var place && place.Slot > peerPlace.Slot)
             {
-                var state = new ObjectState(context.Self, place, StateToSend(place.Object));
-                room -= state.SizeHint;
+                var state = new ObjectState(context.Self, place, SerializeWithTie(place.Object));
+                bytesLeft -= state.SizeHint;
                 if (state.SizeHint <= BulkFetch.MaxBytes)
                 {
                     sent.Add(state);
@@ -63,13 +69,14 @@ internal sealed class StateReader(
         context.Links.Send(request.From, new BulkStates(context.Self, request.Number, handled, sent));
     }
 
-    private ReadOnlyMemory<byte> StateToSend(ObjectKey key)
+    private ReadOnlyMemory<byte> SerializeWithTie(ObjectKey key)
     {
         var writer = new WireWriter();
         WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
         return writer.WrittenMemory;
     }
 
+    /// <summary>Reports each object's last executed slot, and whether a transaction locks the object.</summary>
     public void OnExecutedQuery(ExecutedQuery query, IActorRef router, IActorRef learner)
     {
         var objects = query.Reads.Select(read => (table.Executed(read.Object), ties.Of(read.Object) is not null));
@@ -79,22 +86,24 @@ internal sealed class StateReader(
     /// <summary>Reports the states of a transaction's objects, before and after a dry run of its command.</summary>
     public void OnStatesQuery(StatesQuery query, IActorRef router, IActorRef learner)
     {
-        if (IsAt(query.Places, router, learner))
+        if (CheckExecutedSlots(query.Places, router, learner))
         {
             router.Tell(ReadStates(query), learner);
         }
     }
 
+    /// <summary>Dry-runs a group of transactions only once, although the router repeats the query.</summary>
     public void OnGroupQuery(GroupQuery query, IActorRef router, IActorRef learner)
     {
-        if (!query.IsAnswered && IsAt(query.Places, router, learner))
+        if (!query.IsAnswered && CheckExecutedSlots(query.Places, router, learner))
         {
             query.IsAnswered = true;
             router.Tell(_groups.Try(query), learner);
         }
     }
 
-    private bool IsAt(IReadOnlyList<Place> places, IActorRef router, IActorRef learner)
+    /// <summary>Whether each object is executed exactly to its slot. Reports those beyond it to the router.</summary>
+    private bool CheckExecutedSlots(IReadOnlyList<Place> places, IActorRef router, IActorRef learner)
     {
         foreach (var place in places.Where(place => table.Executed(place.Object) > place.Slot))
         {
@@ -108,36 +117,37 @@ internal sealed class StateReader(
     private StatesKnown ReadStates(StatesQuery query)
     {
         ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
-        var read = new List<TransactionState>();
-        var (valueBytes, allBytes) = (0, 0);
-        foreach (var whole in objects.Select(executor.StateOf))
+        var reported = new List<TransactionState>();
+        var (valueBytes, fullBytes) = (0, 0);
+        foreach (var fullState in objects.Select(executor.StateOf))
         {
-            var value = states.ToTransactionInput(whole, keepsSessions: false);
+            var value = states.ToTransactionInput(fullState, keepsSessions: false);
             valueBytes += value.Length;
-            allBytes += whole.Length;
+            fullBytes += fullState.Length;
             if (valueBytes > query.MaxBytes)
             {
                 return new StatesKnown(query.Number, [], ExplainLargeValues(query.MaxBytes));
             }
 
-            if (allBytes > MaxTransactionBytes)
+            if (fullBytes > MaxTransactionBytes)
             {
                 return new StatesKnown(query.Number, [], "the objects of the transaction are too large together; "
                     + $"with their old versions and sessions they may total {MaxTransactionBytes >> 20} MiB, "
                     + "so use fewer in one transaction. In wpaxos, `paxi upgrade finish` removes this limit");
             }
 
-            var isPrimary = read.Count == 0;
-            read.Add(new(whole, isPrimary ? states.ToTransactionInput(whole, keepsSessions: true) : value));
+            // The transaction's outcome is recorded in the sessions of its first object, the primary.
+            var isPrimary = reported.Count == 0;
+            reported.Add(new(fullState, isPrimary ? states.ToTransactionInput(fullState, keepsSessions: true) : value));
         }
 
         if (query.Tried is { } command)
         {
             states.Try(objects, command);
-            read = [.. read.Zip(objects, (state, key) => state with { After = executor.StateOf(key) })];
-            executor.Replace(objects, read.ConvertAll(static state => state.Before));
+            reported = [.. reported.Zip(objects, (state, key) => state with { After = executor.StateOf(key) })];
+            executor.Replace(objects, reported.ConvertAll(static state => state.Before));
         }
 
-        return new StatesKnown(query.Number, read);
+        return new StatesKnown(query.Number, reported);
     }
 }

@@ -5,8 +5,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Rebuilds objects without a quorum. It restores their checkpoints, and executes the votes after them as if they were
-/// decided, because the last acknowledged writes are often only votes.
+/// Rebuilds objects from one journal, without a quorum, as after the loss of a zone. It restores their checkpoints, and
+/// executes the votes after them as if they were decided, because the last acknowledged writes are often only votes.
 /// </summary>
 /// <param name="onExecuted">Called when a slot has taken effect.</param>
 internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecuted = null)
@@ -18,7 +18,7 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
     public static ObjectStates CreateStates(ReplicaContext context) => context.ObjectStates(
         (IObjectStateMachine)context.OwnStateMachine, WPaxosOptions.Create(context.Settings).Sessions);
 
-    /// <summary>The last slot of each object, and its tie.</summary>
+    /// <summary>The last slot of each object, and the transaction record that locks it, if any.</summary>
     public Dictionary<ObjectKey, (Place Place, Share? Tie)> Objects { get; } = [];
 
     /// <summary>The transactions whose commit was found.</summary>
@@ -55,7 +55,7 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
     }
 
     /// <summary>
-    /// Applies a held object's transaction if it has committed, because its client may have been told.
+    /// Applies the object's prepared transaction if it has committed, because its client may have been told.
     /// </summary>
     public void ReleaseIf(ObjectKey key, Func<TransactionId, bool> isCommitted)
     {

@@ -3,10 +3,11 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The highest sequence number that each session had in any erased key. Such a key no longer recognizes a late copy of
-/// a command, so no replica proposes a write at or below that number. Execution does not depend on this table, so it
-/// may differ between replicas. It also has the retired sessions of live keys, in a share of their own, which keeps
-/// the highest IDs. It is immutable.
+/// Keeps a late duplicate of a write from being executed again after a sweep has erased its key, and with it the key's
+/// record of the session. The table has the highest sequence number that each session had in any erased key, and no
+/// replica proposes a write at or below it. Execution does not depend on the table, so it may differ between replicas.
+/// It also has the idle (retired) sessions of live keys, in a share of its capacity that keeps the highest IDs. It is
+/// immutable.
 /// <code>
 /// sessions := floor u64, count varint, (session u64, sequence varint, epoch varint){count}
 /// </code>
@@ -65,7 +66,7 @@ internal sealed class ErasedSessions
     /// Clients should replace the sessions below this ID, or none if it is 0. Half of the retired sessions' share is
     /// above it. So another half must be retired before an ID at or above it falls below the floor.
     /// </summary>
-    public ulong RenewalMark(int maxCount) => RetiredBeyond((RetiredShare(maxCount) + 1) / 2)
+    public ulong RenewalMark(int maxCount) => RetiredBeyond((RetiredCapacity(maxCount) + 1) / 2)
         .Select(static session => session + 1).FirstOrDefault();
 
     /// <summary>
@@ -77,7 +78,7 @@ internal sealed class ErasedSessions
         IEnumerable<KeyValuePair<ulong, long>> idle, int maxCount, double allowance = 1)
     {
         var byNeed = idle.ToLookup(session => NeedsRoom(session.Key));
-        return [.. byNeed[false], .. byNeed[true].Take((int)(allowance * Math.Max(1, RetiredShare(maxCount) / 4)))];
+        return [.. byNeed[false], .. byNeed[true].Take((int)(allowance * Math.Max(1, RetiredCapacity(maxCount) / 4)))];
     }
 
     /// <summary>The table after a sweep that retires sessions. It evicts those with the lowest IDs.</summary>
@@ -85,7 +86,7 @@ internal sealed class ErasedSessions
     {
         var next = With(retired, active: [], RetiredEpoch, MaxErased);
         var floor = next.Floor;
-        foreach (var session in next.RetiredBeyond(RetiredShare(maxCount)).ToList())
+        foreach (var session in next.RetiredBeyond(RetiredCapacity(maxCount)).ToList())
         {
             next._sessions.Remove(session);
             floor = Math.Max(floor, session + 1);
@@ -139,7 +140,7 @@ internal sealed class ErasedSessions
     private static int CountRetired(Dictionary<ulong, (long Sequence, long Epoch)> sessions) =>
         sessions.Values.Count(static session => session.Epoch == RetiredEpoch);
 
-    private static int RetiredShare(int maxCount) => Math.Min(maxCount, MaxRetired);
+    private static int RetiredCapacity(int maxCount) => Math.Min(maxCount, MaxRetired);
 
     private bool NeedsRoom(ulong session) =>
         _sessions.TryGetValue(session, out var known) ? known.Epoch != RetiredEpoch : session >= Floor;

@@ -40,7 +40,8 @@ namespace Paxi.Protocols.WPaxos;
 // quorums. A new process may join under the ID of a removed holder, and its promise says nothing about that holder. So
 // a leaving replica uses no lease, and a replica catches up for at least D before it gets a vote.
 //
-// Leases exist only in epochs with a placement. In other epochs, da70e9b6 neither grants nor honors them.
+// Leases exist only in epochs with a placement. Other epochs may have replicas of the previous release (da70e9b6),
+// which neither grants nor honors leases.
 
 /// <summary>Router → acceptor: extend my lease, and report the objects that I have lost.</summary>
 /// <param name="Start">As in <see cref="Accepts"/>.</param>

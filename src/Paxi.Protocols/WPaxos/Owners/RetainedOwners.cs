@@ -41,22 +41,22 @@ internal sealed record RetainedOwners(
 
     private bool TryResume(ObjectKey key, StoppedOwner owner, long executed, Func<Place, Proposal?> proposalAt)
     {
-        var again = new List<Proposal>();
+        var unexecuted = new List<Proposal>();
         for (var slot = executed + 1; slot <= owner.Decided && proposalAt(new(key, owner.Ballot, slot)) is { } found;
             slot++)
         {
-            again.Add(found);
+            unexecuted.Add(found);
         }
 
-        if (executed + again.Count != owner.Decided)
+        if (executed + unexecuted.Count != owner.Decided)
         {
             return false;
         }
 
         Table[key] = OwnerRow.Owned(owner.Ballot, executed, owner.HasNewSlot);
-        if (!owner.IsAtRest || again.Count > 0)
+        if (!owner.IsAtRest || unexecuted.Count > 0)
         {
-            Table.Interrupted.Add(key, [.. again, .. owner.Open]);
+            Table.Interrupted.Add(key, [.. unexecuted, .. owner.Open]);
         }
 
         return true;

@@ -2,7 +2,9 @@ using Paxi.Actors.Epochs;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>The two logs in a WPaxos journal are written from level 6 on. They are read at every level.</summary>
+/// <summary>
+/// The vote log and the executed log (JournalLogs.cs) are written from feature level 6 on, and always read.
+/// </summary>
 internal static class JournalLayout
 {
     public static bool HasLogs(Epoch epoch) => epoch.Level >= 6;

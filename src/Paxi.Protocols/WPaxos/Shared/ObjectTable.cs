@@ -10,9 +10,10 @@ internal static class ObjectRows
 }
 
 /// <summary>
-/// A row for each object, numbered in order of creation. Rows are removed only between two epochs. The table uses
-/// linear hashing (Litwin, VLDB 1980): each new row adds one bucket by splitting another. So a million objects take
-/// only the memory that they need, where a doubling dictionary takes up to twice that, and the table is never copied.
+/// A compact hash table with a row for each object, numbered in order of creation. Rows are removed only between two
+/// epochs. The table uses linear hashing (Litwin, VLDB 1980): each new row adds one bucket by splitting another. So a
+/// million objects take only the memory that they need, where a doubling dictionary takes up to twice that, and the
+/// table is never copied.
 /// <code>
 /// bucket of hash := hash mod 2^(n+1) if that bucket exists, else hash mod 2^n,
 ///                   where 2^n is the highest power of two that does not exceed the number of buckets
@@ -43,12 +44,12 @@ internal sealed class ObjectTable<T>
     public int Count { get; private set; }
 
     /// <summary>The reference stays valid until a row is removed.</summary>
-    public ref T this[int number] => ref At(number).Row;
+    public ref T this[int number] => ref EntryAt(number).Row;
 
-    public ObjectKey KeyAt(int number) => At(number).Key;
+    public ObjectKey KeyAt(int number) => EntryAt(number).Key;
 
     /// <summary>The row's number; -1 when there is none.</summary>
-    public int Find(ObjectKey key) => IsLast(key) ? _lastRow : Find(key, key.GetHashCode());
+    public int Find(ObjectKey key) => IsLastFound(key) ? _lastRow : Find(key, key.GetHashCode());
 
     /// <summary>A copy of the row; all zero when there is none.</summary>
     public T GetValueOrDefault(ObjectKey key) => Find(key) is >= 0 and var number ? this[number] : default;
@@ -56,7 +57,7 @@ internal sealed class ObjectTable<T>
     /// <summary>Returns the number of the object's row, which is created if necessary.</summary>
     public int GetOrAdd(ObjectKey key, out bool isKnown)
     {
-        if (IsLast(key))
+        if (IsLastFound(key))
         {
             isKnown = true;
             return _lastRow;
@@ -76,14 +77,14 @@ internal sealed class ObjectTable<T>
             return;
         }
 
-        LinkTo(number) = At(number).Next;
+        LinkTo(number) = EntryAt(number).Next;
         if (number < --Count)
         {
             LinkTo(Count) = number + 1;
-            At(number) = At(Count);
+            EntryAt(number) = EntryAt(Count);
         }
 
-        (At(Count), _lastName) = (default, null);
+        (EntryAt(Count), _lastName) = (default, null);
         if ((Count & SegmentMask) == 0)
         {
             _entries.RemoveAt(_entries.Count - 1);
@@ -92,22 +93,22 @@ internal sealed class ObjectTable<T>
 
     private ref int LinkTo(int number)
     {
-        ref var link = ref Head(BucketOf(At(number).Hash));
+        ref var link = ref Head(BucketOf(EntryAt(number).Hash));
         while (link != number + 1)
         {
-            link = ref At(link - 1).Next;
+            link = ref EntryAt(link - 1).Next;
         }
 
         return ref link;
     }
 
-    private bool IsLast(ObjectKey key) => _lastName is { } name && ReferenceEquals(name, key.Bytes);
+    private bool IsLastFound(ObjectKey key) => _lastName is { } name && ReferenceEquals(name, key.Bytes);
 
     private int Find(ObjectKey key, int hash)
     {
         for (var next = Head(BucketOf(hash)); next != 0;)
         {
-            ref var entry = ref At(next - 1);
+            ref var entry = ref EntryAt(next - 1);
             if (entry.Hash == hash && entry.Key.Equals(key))
             {
                 (_lastName, _lastRow) = (key.Bytes, next - 1);
@@ -134,7 +135,7 @@ internal sealed class ObjectTable<T>
 
         var number = Count++;
         ref var head = ref Head(BucketOf(hash));
-        ref var entry = ref At(number);
+        ref var entry = ref EntryAt(number);
         (entry.Key, entry.Hash, entry.Next) = (key, hash, head);
         head = number + 1;
         return number;
@@ -155,7 +156,7 @@ internal sealed class ObjectTable<T>
         source = 0;
         while (next != 0)
         {
-            ref var entry = ref At(next - 1);
+            ref var entry = ref EntryAt(next - 1);
             ref var head = ref (((uint)entry.Hash & _mask) == added ? ref target : ref source);
             (entry.Next, head, next) = (head, next, entry.Next);
         }
@@ -174,7 +175,7 @@ internal sealed class ObjectTable<T>
 
     private ref int Head(uint bucket) => ref _heads[(int)(bucket >> SegmentBits)][bucket & SegmentMask];
 
-    private ref Entry At(int number) => ref _entries[number >> SegmentBits][number & SegmentMask];
+    private ref Entry EntryAt(int number) => ref _entries[number >> SegmentBits][number & SegmentMask];
 
     private struct Entry
     {

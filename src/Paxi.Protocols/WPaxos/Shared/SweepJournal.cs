@@ -7,8 +7,9 @@ using static Paxi.Actors.Journal.SweepRecords;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Stores the lists of keys that sweeps erase, and erases those keys from the journal before an epoch's roles start.
-/// SweepMessages.cs describes the protocol, and SweepRecords.cs the format.
+/// Stores the lists of dead keys that sweeps erase, and erases those keys from the journal before an epoch's roles
+/// start. A seal is this voter's durable agreement to a list. SweepMessages.cs describes the protocol, and
+/// SweepRecords.cs the format.
 /// </summary>
 internal static class SweepJournal
 {
@@ -23,7 +24,7 @@ internal static class SweepJournal
     /// </summary>
     private const int MaxLoadedBytes = 4 << 20;
 
-    private static readonly byte[] s_next = "next"u8.ToArray();
+    private static readonly byte[] s_nextSessionsKey = "next"u8.ToArray();
 
     public static JournalWrite Listed(int step, IEnumerable<FrozenLog> logs) =>
         Put(ListTable, JournalKey.Of(step), writer =>
@@ -43,7 +44,7 @@ internal static class SweepJournal
             writer.VarInt(current.Number + 1);
             writer.UInt64(sweep);
         }),
-        Put(RecordTable, s_next, next.Write),
+        Put(RecordTable, s_nextSessionsKey, next.Write),
     ];
 
     public static JournalWrite Sessions(ErasedSessions sessions) => Put(RecordTable, SessionsKey, sessions.Write);
@@ -53,7 +54,7 @@ internal static class SweepJournal
     [
         JournalWrite.DeleteRange(ListTable, JournalKey.Of(0), JournalKey.Of(long.MaxValue)),
         JournalWrite.Delete(RecordTable, SealKey),
-        JournalWrite.Delete(RecordTable, s_next),
+        JournalWrite.Delete(RecordTable, s_nextSessionsKey),
     ];
 
     public static IEnumerable<FrozenLog> ReadList(IJournalStore store) =>
@@ -81,7 +82,7 @@ internal static class SweepJournal
         }
 
         return MissedBytes(store, applied, next.SweptEpoch) <= MaxLoadedBytes
-            ? [.. Missed(store, applied, next.SweptEpoch)]
+            ? [.. ReadMissedKeys(store, applied, next.SweptEpoch)]
             : null;
     }
 
@@ -105,7 +106,7 @@ internal static class SweepJournal
         }
 
         // The replica was not a voter at that sweep. It does not know the erased keys, and would bring them back.
-        return [.. WPaxosJournal.EraseAll(store), JournalWrite.Delete(RecordTable, SessionsKey), .. Applied(swept)];
+        return [.. WPaxosJournal.EraseAll(store), JournalWrite.Delete(RecordTable, SessionsKey), .. MarkApplied(swept)];
     }
 
     private static List<JournalWrite> EraseSealed(IJournalStore store, long applied, KeyGeneration next)
@@ -120,17 +121,17 @@ internal static class SweepJournal
             return [.. writes, JournalWrite.Delete(ListTable, parts[0].Key)];
         }
 
-        var sessions = Find(store, s_next, ErasedSessions.Read)
+        var sessions = Find(store, s_nextSessionsKey, ErasedSessions.Read)
             ?? throw new JournalException($"the sweep of epoch {swept} in the journal lacks its sessions");
         writes.AddRange(next.SweepId == 0 ? [] : AddToHistory(new(swept, applied, parts[0].Value)));
-        writes.AddRange([Sessions(sessions), StillSynced(store, [swept]), .. Applied(swept)]);
+        writes.AddRange([Sessions(sessions), AdvanceSynced(store, [swept]), .. MarkApplied(swept)]);
         return writes;
     }
 
     /// <summary>Erases all slots of the keys, because an absent voter may lag or have undecided votes.</summary>
     private static List<JournalWrite> EraseMissed(IJournalStore store, long applied, long swept, bool areMany)
     {
-        var listed = Missed(store, applied, swept).Select(static log => log.Key);
+        var listed = ReadMissedKeys(store, applied, swept).Select(static log => log.Key);
         var keys = (areMany ? listed.Intersect(StoredKeys(store)) : listed).ToHashSet();
         return
         [
@@ -139,8 +140,8 @@ internal static class SweepJournal
                 .Select(static vote => WPaxosJournal.DeleteVote(vote.Place.Object, vote.Place.Slot)),
             .. JournalLogs.Erased(store, swept, keys),
             Put(RecordTable, SessionsKey, writer => writer.Raw(ReadFetched(store).Sessions.Span)),
-            StillSynced(store, ReadIndex(store, applied, swept).Select(static list => list.Epoch)),
-            .. Applied(swept),
+            AdvanceSynced(store, ReadIndex(store, applied, swept).Select(static list => list.Epoch)),
+            .. MarkApplied(swept),
         ];
     }
 
@@ -149,11 +150,11 @@ internal static class SweepJournal
         WPaxosJournal.ReadPromises(store).Select(static promise => promise.Object)
             .Concat(WPaxosJournal.ReadDurableSlots(store).Select(static place => place.Object));
 
-    private static JournalWrite[] Applied(long swept) =>
+    private static JournalWrite[] MarkApplied(long swept) =>
         [.. Discarded(), Put(RecordTable, SweptKey, writer => writer.VarInt(swept))];
 
     /// <summary>A sweep keeps the quorums, so a replica that had nothing to copy before it has nothing after.</summary>
-    private static JournalWrite StillSynced(IJournalStore store, IEnumerable<long> sweeps) => WPaxosJournal.Synced(
+    private static JournalWrite AdvanceSynced(IJournalStore store, IEnumerable<long> sweeps) => WPaxosJournal.Synced(
         sweeps.Aggregate(WPaxosJournal.ReadSynced(store), static (last, sweep) => last == sweep - 2 ? last + 1 : last));
 
     /// <summary>The size of the lists between the two sweeps; null unless all of them were fetched.</summary>
@@ -168,7 +169,7 @@ internal static class SweepJournal
         return last == swept && ReadFetched(store).Epoch >= swept ? bytes : null;
     }
 
-    private static IEnumerable<FrozenLog> Missed(IJournalStore store, long applied, long swept) =>
+    private static IEnumerable<FrozenLog> ReadMissedKeys(IJournalStore store, long applied, long swept) =>
         ReadHistory(store, applied, swept).SelectMany(static list => Parse(list.Keys, ReadLogs));
 
     private static IEnumerable<JournalWrite> Erase(FrozenLog log)

@@ -51,13 +51,13 @@ internal sealed class CopyWait(TimeSpan silenceTimeout, TimeSpan progressTimeout
 
     public void OnRequest(ReplicaId from, TimeSpan now)
     {
-        var copy = Find(from);
+        var copy = GetOrAddCopy(from);
         (copy.Since, copy.Until) = (now < copy.Until ? copy.Since : now, Max(copy.Until, now + silenceTimeout));
     }
 
     public void OnProgress(ReplicaId from, TimeSpan now)
     {
-        var copy = Find(from);
+        var copy = GetOrAddCopy(from);
         (copy.Since, copy.Until) = (now, now + progressTimeout);
     }
 
@@ -86,7 +86,7 @@ internal sealed class CopyWait(TimeSpan silenceTimeout, TimeSpan progressTimeout
 
     private static TimeSpan Max(TimeSpan left, TimeSpan right) => left > right ? left : right;
 
-    private Copy Find(ReplicaId replica) =>
+    private Copy GetOrAddCopy(ReplicaId replica) =>
         _copies.TryGetValue(replica, out var copy) ? copy : _copies[replica] = new Copy { IsFirst = true };
 
     /// <summary>A replica's copying since the last sweep.</summary>

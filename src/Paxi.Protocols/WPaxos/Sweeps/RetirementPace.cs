@@ -1,13 +1,14 @@
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Limits how fast sweeps advance the renewal mark, so that a client has time to replace its session before that is
-/// evicted. It follows the mark itself, so it also covers the sweeps of other drivers and those that this replica has
-/// missed. After a restart, the mark counts as just moved.
+/// Limits how fast sweeps retire idle sessions, so that a client has time to replace its session before that is
+/// evicted. It follows <see cref="ErasedSessions.RenewalMark"/>, the ID below which clients must replace their
+/// sessions. So it also covers the sweeps of other replicas and those that this one has missed. After a restart, the
+/// mark counts as just moved.
 /// </summary>
 internal sealed class RetirementPace(TimeSpan resultRetention)
 {
-    /// <summary>By default, this exceeds the five minutes after which a quiet client repeats its opening.</summary>
+    /// <summary>By default, this exceeds the five minutes after which an idle client opens its session again.</summary>
     private readonly TimeSpan _timePerFullSweep = 12 * resultRetention;
 
     private ulong _mark;

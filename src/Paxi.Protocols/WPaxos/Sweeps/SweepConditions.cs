@@ -119,7 +119,7 @@ internal sealed class SweepConditions(
             return $"the return or removal of {Show(history.Awaited)}, or a larger store.reclaim-history";
         }
 
-        if (Names(AwaitedCopies(now)) is { } joining)
+        if (JoinNames(AwaitedCopies(now)) is { } joining)
         {
             return $"{joining} to copy the keys and get a vote";
         }
@@ -142,7 +142,7 @@ internal sealed class SweepConditions(
         if (!Blocking.IsEmpty)
         {
             return $"{Show(Blocking)} (down, unreachable, catching up, "
-                + $"waiting for the copy of {Names(copies.Copying(now)) ?? "a new replica"}, "
+                + $"waiting for the copy of {JoinNames(copies.Copying(now)) ?? "a new replica"}, "
                 + "out of disk space, at its store.reclaim-history, or with store.reclaim = off)";
         }
 
@@ -156,7 +156,7 @@ internal sealed class SweepConditions(
     /// <summary>A sweep ends the epoch, and the learner then writes all changed states at once.</summary>
     private bool IsDiskFull => !context.DiskBudget.Fits(context.DiskBudget.ReservedBytes);
 
-    private static string? Names(IEnumerable<ReplicaId> replicas) =>
+    private static string? JoinNames(IEnumerable<ReplicaId> replicas) =>
         string.Join(", ", replicas) is { Length: > 0 } names ? names : null;
 
     private IEnumerable<ReplicaId> AwaitedCopies(TimeSpan now) => copies.Awaited(now, Trigger.IsUrgent);

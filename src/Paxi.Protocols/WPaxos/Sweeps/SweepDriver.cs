@@ -6,7 +6,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Coordinates the three steps of one sweep: join, freeze and seal. See SweepMessages.cs.</summary>
+/// <summary>
+/// Coordinates one sweep, which erases dead keys through a two-phase commit (SweepMessages.cs). In three steps, the
+/// voters join, freeze (stop serving) the candidate keys, and seal the list, which is their durable vote to commit.
+/// </summary>
 /// <param name="keys">The candidates, each listed once.</param>
 /// <param name="minBytes">The space that the sweep must free to be worth pausing the requests.</param>
 /// <param name="invited">The voters that are asked to join.</param>
@@ -14,7 +17,7 @@ internal sealed class SweepDriver(
     ReplicaContext context, ulong id, IReadOnlyList<DeadKey> keys, long minBytes, VoteSet invited, TimeSpan began)
 {
     /// <summary>The indexes of the candidates that some participant has refused. They are not erased.</summary>
-    private readonly SortedSet<int> _staying = [];
+    private readonly SortedSet<int> _refusedIndexes = [];
     private IReadOnlyList<DeadKey> _keys = keys;
     private TimeSpan _repeatAt = began;
 
@@ -82,7 +85,7 @@ internal sealed class SweepDriver(
         var member = context.Quorums.IndexOf(answer.From);
         Silent = Silent.Without(member);
         Lagging = 2 * answer.Staying.Count > Step.Candidates.Count ? Lagging.With(member) : Lagging;
-        _staying.UnionWith(answer.Staying);
+        _refusedIndexes.UnionWith(answer.Staying);
         return Advance(now);
     }
 
@@ -115,15 +118,15 @@ internal sealed class SweepDriver(
         }
 
         var mayErase = SweepQuorums.KeysOf(context, Participants);
-        _keys = [.. _keys.Where((key, index) => !_staying.Contains(index) && mayErase(key.Key))];
+        _keys = [.. _keys.Where((key, index) => !_refusedIndexes.Contains(index) && mayErase(key.Key))];
         if (_keys.Sum(static key => (long)key.Bytes) < minBytes)
         {
             return Progress.TooFewKeys;
         }
 
         Place[] candidates = Step.Number > 0 ? [] : [.. _keys.Select(static key => key.Place)];
-        Step = new SweepStep(context.Self, id, Step.Number + 1, [.. _staying], candidates) { Retired = Retired };
-        _staying.Clear();
+        Step = new SweepStep(context.Self, id, Step.Number + 1, [.. _refusedIndexes], candidates) { Retired = Retired };
+        _refusedIndexes.Clear();
         (Silent, StepBegan, _repeatAt) = (Participants, now, now);
         return Progress.Running;
     }

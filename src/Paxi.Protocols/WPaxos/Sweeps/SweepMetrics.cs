@@ -22,10 +22,10 @@ internal sealed class SweepMetrics(ReplicaId self)
 
     public void Show(bool isBlocked, long deadBytes, long historyBytes)
     {
-        var before = _shown;
+        var previous = _shown;
         _shown = (isBlocked ? 1 : 0, deadBytes, historyBytes);
-        s_blocked.Add(_shown.Blocked - before.Blocked, _tag);
-        s_dead.Add(_shown.Dead - before.Dead, _tag);
-        s_history.Add(_shown.History - before.History, _tag);
+        s_blocked.Add(_shown.Blocked - previous.Blocked, _tag);
+        s_dead.Add(_shown.Dead - previous.Dead, _tag);
+        s_history.Add(_shown.History - previous.History, _tag);
     }
 }

@@ -5,7 +5,7 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Decides which voters a sweep needs.</summary>
+/// <summary>Decides which voters must take part in a sweep, which erases dead keys (SweepMessages.cs).</summary>
 internal static class SweepQuorums
 {
     /// <summary>From this level on, every voter can apply sweeps that it has missed.</summary>

@@ -4,7 +4,7 @@ namespace Paxi.Protocols.WPaxos;
 // quota. It also begins when they take 8 MiB. It normally erases only keys that have been dead for
 // sessions.result-retention.
 
-/// <summary>Decides when dead keys are worth the pause of a sweep.</summary>
+/// <summary>Decides when dead keys take enough space for a sweep, which erases them but pauses requests.</summary>
 /// <param name="Used">The bytes that count towards the quota, including those of dead keys.</param>
 /// <param name="Quota">Null if the replica has none.</param>
 /// <param name="Configured">The setting <c>store.reclaim-bytes</c>.</param>

@@ -9,7 +9,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// A participant in one sweep (SweepMessages.cs). Each step passes through the roles and then the journal.
+/// A participant in one sweep, the two-phase commit that erases dead keys (SweepMessages.cs). It freezes (stops
+/// serving) the candidate keys, and then seals their list, which is its durable vote to commit. Each step passes
+/// through the roles and then the journal.
 /// <code>
 /// Answered → Freezing   the next step arrives
 /// Freezing → Storing    the learner reports what the roles have frozen
@@ -78,12 +80,12 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
         if (frozen is not null)
         {
             LeasesEndAt = frozen.LeasesEndAt;
-            Agree(last.Number, [.. keys[false].Select(key => frozen.Keys[key])]);
+            RecordAgreedKeys(last.Number, [.. keys[false].Select(key => frozen.Keys[key])]);
         }
         else if (step.Seals)
         {
             // Absent voters follow the history list by list, so a sweep without keys needs an empty one.
-            Agree(last.Number, []);
+            RecordAgreedKeys(last.Number, []);
         }
 
         _state = new Freezing(step);
@@ -132,7 +134,7 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
         }
     }
 
-    private void Agree(int step, List<(FrozenLog Log, ObjectRemains Remains)> keys)
+    private void RecordAgreedKeys(int step, List<(FrozenLog Log, ObjectRemains Remains)> keys)
     {
         var (revision, fence) = (Next.RevisionFloor, Next.FenceFloor);
         foreach (var (_, remains) in keys)

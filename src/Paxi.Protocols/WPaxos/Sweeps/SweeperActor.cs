@@ -8,8 +8,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Reclaims dead keys, as SweepMessages.cs describes. It takes part in one sweep at a time. The voters try to drive one
-/// in the order of their IDs, and the lower ID wins a conflict.
+/// Reclaims the memory of dead keys, such as deleted ones, in sweeps (SweepMessages.cs). A sweep is a two-phase commit:
+/// its driver is the coordinator, and a seal is a participant's durable vote. The actor takes part in one sweep at a
+/// time. The voters try to drive one in the order of their IDs, and the lower ID wins a conflict.
 /// <code>
 /// Joining            → Idle        a voter has sent the erased sessions
 /// Idle               → Driving     the learner has listed enough dead keys or idle sessions
@@ -52,7 +53,7 @@ internal sealed class SweeperActor : RoleActor
     private VoteSet _unreliable;
 
     /// <summary>Whether a <see cref="DeadKeysQuery"/> is unanswered.</summary>
-    private bool _isAsking;
+    private bool _isQueryPending;
 
     public SweeperActor(ReplicaContext context, WPaxosOptions options)
     {
@@ -158,7 +159,7 @@ internal sealed class SweeperActor : RoleActor
     /// <summary>A voter that has sealed a sweep stays in it after a restart.</summary>
     private State RecoverState() => SweepRecords.ReadSeal(_context.Store) is { Epoch: > 0 } seal
         ? new Following(new SweepVoter(_context, Self, seal.Sweep) { HeardAt = Now })
-        : Paused();
+        : IdleWithBackOff();
 
     private bool IsVoter(ReplicaId replica) => _context.Quorums.IndexOf(replica) >= 0;
 
@@ -184,7 +185,7 @@ internal sealed class SweeperActor : RoleActor
                 _context.Links.Send(request.From, new ErasedSessionsKnown(_context.Self, _sessions));
                 break;
             case ErasedSessionsKnown known when _state is Joining && IsVoter(known.From):
-                (_sessions, _state) = (known.Sessions, Paused());
+                (_sessions, _state) = (known.Sessions, IdleWithBackOff());
                 _pace.Observe(_sessions.RenewalMark(_options.Sessions.MaxSessions), Now);
                 _context.Journal.Tell(new Persist([SweepJournal.Sessions(known.Sessions)], known), Self);
                 break;
@@ -223,7 +224,7 @@ internal sealed class SweeperActor : RoleActor
         {
             _conditions.Dead = new DeadKeysKnown(0, []);
         }
-        else if (!_isAsking)
+        else if (!_isQueryPending)
         {
             AskForDeadKeys();
         }
@@ -238,36 +239,36 @@ internal sealed class SweeperActor : RoleActor
 
     private void ScheduleTick() => Timers.StartSingleTimer(Tick.Instance, Tick.Instance, _options.ElectionTimeout / 2);
 
-    private Idle Paused() => new(Now + (_options.ElectionTimeout
+    private Idle IdleWithBackOff() => new(Now + (_options.ElectionTimeout
         * ((1 << Math.Min(2 * _failures, MaxDoublings)) + _context.Quorums.IndexOf(_context.Self))));
 
     // Driving.
 
-    private VoteSet Invited() => _conditions.Reached.Except(_unreliable) is var reliable
+    private VoteSet VotersToInvite() => _conditions.Reached.Except(_unreliable) is var reliable
         && SweepQuorums.MaySweep(_context, reliable) ? reliable : _conditions.Reached;
 
     private void AskForDeadKeys()
     {
         var due = _conditions.Trigger.Wanted;
         var wanted = _state is Idle idle && Now >= idle.Until && _conditions.MayDrive(Now) ? due : DeadKeyAge.None;
-        _state = _state is Idle && wanted == due ? Paused() : _state;
+        _state = _state is Idle && wanted == due ? IdleWithBackOff() : _state;
         var query = wanted == DeadKeyAge.None ? new DeadKeysQuery(wanted) : new DeadKeysQuery(wanted)
         {
-            Includes = SweepQuorums.KeysOf(_context, Invited()),
+            Includes = SweepQuorums.KeysOf(_context, VotersToInvite()),
             Offset = _random.Next(),
         };
-        _isAsking = true;
+        _isQueryPending = true;
         _context.Role(WPaxosRoles.Acceptor).Tell(query with { IsUrgent = _conditions.Trigger.IsUrgent }, Self);
     }
 
     private void OnDeadKeys(DeadKeysKnown known)
     {
-        (_isAsking, _conditions.Dead) = (false, known with { Keys = [] });
+        (_isQueryPending, _conditions.Dead) = (false, known with { Keys = [] });
         var (trigger, listed) = (_conditions.Trigger, known.Keys.Sum(static key => (long)key.Bytes));
         if (_state is Idle && (known.IsFull || listed >= trigger.MinListedBytes) && _conditions.MayDrive(Now))
         {
             var minBytes = known.IsFull ? Math.Min(trigger.MinBytes, listed / 4) : trigger.MinBytes;
-            Drive(new SweepDriver(_context, ChooseId(), known.Keys, minBytes, Invited(), Now));
+            Drive(new SweepDriver(_context, ChooseId(), known.Keys, minBytes, VotersToInvite(), Now));
         }
     }
 
@@ -284,7 +285,7 @@ internal sealed class SweeperActor : RoleActor
         if (retired.Count > 0 && RetireSessions.IsEnabled(_context) && _state is Idle && _conditions.MayDrive(Now))
         {
             var id = ChooseId() | SweepStamp.SweepIdBit;
-            Drive(new SweepDriver(_context, id, keys: [], minBytes: 0, Invited(), Now) { Retired = retired });
+            Drive(new SweepDriver(_context, id, keys: [], minBytes: 0, VotersToInvite(), Now) { Retired = retired });
             ScheduleTick();
         }
     }
@@ -358,11 +359,11 @@ internal sealed class SweeperActor : RoleActor
 
         // At level 0, an epoch stores a generation only with a placement. The default placement has the configured
         // quorums.
-        End(voter, voter.Next, _context.Epoch.Placement
+        RequestNextEpoch(voter, voter.Next, _context.Epoch.Placement
             ?? new Placement(_options.ZoneFaults, _options.NodeFaults < 0 ? null : _options.NodeFaults, []));
     }
 
-    private void End(SweepVoter voter, KeyGeneration generation, Placement? placement)
+    private void RequestNextEpoch(SweepVoter voter, KeyGeneration generation, Placement? placement)
     {
         _state = new Ending(voter);
         _context.Role(KernelRoles.Epochs).Tell(new EndSweep(_context.Epoch.Number, generation, placement), Self);
@@ -438,7 +439,7 @@ internal sealed class SweeperActor : RoleActor
 
         if (voter.IsSealed)
         {
-            End(voter, _context.Epoch.Generation, _context.Epoch.Placement);
+            RequestNextEpoch(voter, _context.Epoch.Generation, _context.Epoch.Placement);
         }
         else
         {
@@ -451,7 +452,7 @@ internal sealed class SweeperActor : RoleActor
     {
         _failures += voter.HasFrozenKeys ? 1 : 0;
         voter.Leave();
-        (_state, _conditions.Blocking) = (Paused(), blocking);
+        (_state, _conditions.Blocking) = (IdleWithBackOff(), blocking);
     }
 
     /// <summary>The sweeps that have failed since that of the epoch <paramref name="Swept"/>.</summary>

@@ -28,7 +28,7 @@ internal sealed class SyncActor : RoleActor
     private readonly WPaxosOptions _options;
     private readonly ImmutableArray<KeyGroup> _groups;
     private readonly SyncSession?[] _sessions;
-    private readonly long _round;
+    private readonly long _incarnation;
 
     /// <summary>While a lost zone is removed, the voters that must all be read. Otherwise null.</summary>
     private readonly VoteSet? _survivors;
@@ -39,7 +39,7 @@ internal sealed class SyncActor : RoleActor
     private readonly Dictionary<ReplicaId, (long Round, int Count)> _starts = [];
 
     private TimeSpan _startedAt;
-    private VoteSet _done;
+    private VoteSet _copiedVoters;
     private long _objects;
     private long _unreportedBytes;
     private long _refused;
@@ -48,7 +48,7 @@ internal sealed class SyncActor : RoleActor
     public SyncActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options, _groups) = (context, options, context.KeyQuorums.Groups);
-        _round = context.Random(WPaxosRoles.Sync).NextInt64(1L << 48);
+        _incarnation = context.Random(WPaxosRoles.Sync).NextInt64(1L << 48);
         _sessions = new SyncSession?[context.Members.Length];
         _survivors = context.Epoch.Generation.PendingLoss is null ? null
             : context.Epoch.Voters.Aggregate(VoteSet.Empty, (set, voter) => set.With(context.Quorums.IndexOf(voter)));
@@ -74,7 +74,7 @@ internal sealed class SyncActor : RoleActor
                 OnStarted();
                 break;
             case Persisted:
-                TellRouter();
+                ReportOlderObjectsKnown();
                 WaitForLostLocks();
                 break;
             case ReportDue:
@@ -82,7 +82,7 @@ internal sealed class SyncActor : RoleActor
                 break;
             case Tick:
                 Array.ForEach(_sessions, static session => session?.Repeat());
-                Read(static group => group.OldVoters);
+                StartReading(static group => group.OldVoters);
                 ReportProgress();
                 break;
             case CoverAdvanced cover:
@@ -94,11 +94,11 @@ internal sealed class SyncActor : RoleActor
             case Holdings holdings:
                 OnHoldings(holdings);
                 break;
-            case Adopted adopted when Session(adopted.Token) is { } session:
+            case Adopted adopted when FindSession(adopted.Token) is { } session:
                 session.Take(adopted);
                 EndIfDone(session);
                 break;
-            case CoverReached reached when Session(reached.Token) is { } session:
+            case CoverReached reached when FindSession(reached.Token) is { } session:
                 session.AdoptAgain();
                 break;
             case Adopted or CoverReached:
@@ -109,7 +109,7 @@ internal sealed class SyncActor : RoleActor
         }
     }
 
-    protected override void PostStop() => RetainedTables.Keep(_context, new Progress(_done));
+    protected override void PostStop() => RetainedTables.Keep(_context, new Progress(_copiedVoters));
 
     private void OnStarted()
     {
@@ -118,7 +118,9 @@ internal sealed class SyncActor : RoleActor
             && !IsNeeded)
         {
             // Tables that were copied under the same quorums need not be copied again.
-            _done = retained.Done;
+            _copiedVoters = retained.Done;
+
+            // A replica that knew the older objects in the previous epoch still knows them in this one.
             if (synced == _context.Epoch.Number - 2)
             {
                 _context.Journal.Tell(new Persist([WPaxosJournal.Synced(++synced)], this), Self);
@@ -128,7 +130,7 @@ internal sealed class SyncActor : RoleActor
         var knowsOlderObjects = synced >= _context.Epoch.Number - 1;
         if (knowsOlderObjects)
         {
-            TellRouter();
+            ReportOlderObjectsKnown();
         }
 
         if (IsNeeded || (!knowsOlderObjects && !_context.Epoch.IsJoint))
@@ -137,23 +139,23 @@ internal sealed class SyncActor : RoleActor
         }
     }
 
-    private void TellRouter() => _context.Role(WPaxosRoles.Owners).Tell(OlderObjectsKnown.Instance, Self);
+    private void ReportOlderObjectsKnown() => _context.Role(WPaxosRoles.Owners).Tell(OlderObjectsKnown.Instance, Self);
 
     private void Begin()
     {
         // This replica already has its own promises and votes.
         var self = _context.Quorums.IndexOf(_context.Self);
-        _done = self < 0 ? VoteSet.Empty : _done.With(self);
+        _copiedVoters = self < 0 ? VoteSet.Empty : _copiedVoters.With(self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval);
         _startedAt = Now;
-        Read(group => ChooseSources(group, self));
+        StartReading(group => ChooseSources(group, self));
         EndIfEnough();
     }
 
     /// <summary>Whether enough voters were read: (a) and (b) in SyncMessages.cs, or step 3 in LossPlanner.cs.</summary>
     private bool IsCopied(KeyGroup group) => _survivors is { } all
-        ? all.Except(_done).IsEmpty
-        : group.Old.IsPhase1Quorum(_done) && group.Old.BlocksPhase1(_done);
+        ? all.Except(_copiedVoters).IsEmpty
+        : group.Old.IsPhase1Quorum(_copiedVoters) && group.Old.BlocksPhase1(_copiedVoters);
 
     /// <summary>A small set of members that suffices. Each requester starts at a different member.</summary>
     private VoteSet ChooseSources(KeyGroup group, int self)
@@ -161,7 +163,7 @@ internal sealed class SyncActor : RoleActor
         var count = _sessions.Length;
         var first = group.OldVoters.Contains(self) ? self
             : Enumerable.Range(0, count).Where(group.OldVoters.Contains)
-                .ElementAt((int)(_round % group.OldVoters.Count));
+                .ElementAt((int)(_incarnation % group.OldVoters.Count));
         var sources = group.Old.SmallestPhase1(first);
         for (var next = 0; next < count && !group.Old.BlocksPhase1(sources); next++)
         {
@@ -173,16 +175,16 @@ internal sealed class SyncActor : RoleActor
 
     /// <summary>Starts reading the members that are neither in progress nor done.</summary>
     /// <param name="sources">Selects the members for keys that are not copied yet.</param>
-    private void Read(Func<KeyGroup, VoteSet> sources)
+    private void StartReading(Func<KeyGroup, VoteSet> sources)
     {
         var members = _survivors ?? _groups.Where(group => !IsCopied(group))
             .Aggregate(VoteSet.Empty, (set, group) => set.Union(sources(group)));
-        foreach (var member in members.Except(_done))
+        foreach (var member in members.Except(_copiedVoters))
         {
             if (_sessions[member] is null)
             {
                 _sessions[member] = new SyncSession(
-                    _context, _options, Context.System.Clock(), _context.Members[member], member, _round);
+                    _context, _options, Context.System.Clock(), _context.Members[member], member, _incarnation);
                 _sessions[member]!.Repeat();
             }
         }
@@ -191,7 +193,7 @@ internal sealed class SyncActor : RoleActor
     private void OnHoldings(Holdings holdings)
     {
         var member = _context.Quorums.IndexOf(holdings.From);
-        if (member < 0 || holdings.Round != _round || _sessions[member] is not { } session)
+        if (member < 0 || holdings.Round != _incarnation || _sessions[member] is not { } session)
         {
             return;
         }
@@ -223,7 +225,7 @@ internal sealed class SyncActor : RoleActor
         _unreportedBytes = 0;
         foreach (var member in _context.Members)
         {
-            _context.Links.Send(member, new CopyAdvanced(_context.Self, _round));
+            _context.Links.Send(member, new CopyAdvanced(_context.Self, _incarnation));
         }
     }
 
@@ -241,13 +243,13 @@ internal sealed class SyncActor : RoleActor
         _context.FindRole(WPaxosRoles.Sweeper)?.Tell(copy, Self);
     }
 
-    private SyncSession? Session(long token) => Array.Find(_sessions, session => session?.Token == token);
+    private SyncSession? FindSession(long token) => Array.Find(_sessions, session => session?.Token == token);
 
     private void EndIfDone(SyncSession session)
     {
         if (session.IsDone)
         {
-            _done = _done.With(session.Member);
+            _copiedVoters = _copiedVoters.With(session.Member);
             _sessions[session.Member] = null;
             EndIfEnough();
         }
@@ -306,7 +308,7 @@ internal sealed class SyncActor : RoleActor
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Sync,
         ("synced", _isSynced ? "yes" : "no"),
-        ("read", _context.Quorums.Show(_done)),
+        ("read", _context.Quorums.Show(_copiedVoters)),
         ("objects", _objects),
         ("refused", _refused));
 

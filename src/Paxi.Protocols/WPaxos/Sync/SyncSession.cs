@@ -24,29 +24,32 @@ internal sealed class SyncSession(
     private const int MaxIntervals = 16;
 
     private int _unanswered;
-    private ulong? _start;
-    private long _index;
-    private long _after;
+    private ulong? _peerIncarnation;
+    private long _nextIndex;
+    private long _afterSlot;
     private TimeSpan? _requestedAt;
     private Holdings? _chunk;
-    private Holdings? _next;
+    private Holdings? _nextChunk;
     private IReadOnlyList<Place> _uncovered = [];
 
     public int Member => member;
 
-    /// <summary>Identifies the current chunk among all chunks and sessions of this start.</summary>
+    /// <summary>
+    /// Identifies the current chunk among all chunks and sessions of this start. It begins at the member's index, and
+    /// grows in steps of the member limit, so two sessions never have the same token.
+    /// </summary>
     public long Token { get; private set; } = member;
 
     /// <summary>Whether this replica has the whole table.</summary>
     public bool IsDone { get; private set; }
 
-    private bool WantsChunk => _next is null && _chunk is not { IsLast: true } && !IsDone;
+    private bool WantsChunk => _nextChunk is null && _chunk is not { IsLast: true } && !IsDone;
 
     /// <summary>Repeats the outstanding requests.</summary>
     public void Repeat()
     {
         var now = clock.MonotonicClock;
-        var intervals = Math.Clamp(_unanswered - 2, _start is null ? 0 : LaterChunkIntervals, MaxIntervals);
+        var intervals = Math.Clamp(_unanswered - 2, _peerIncarnation is null ? 0 : LaterChunkIntervals, MaxIntervals);
         var timeout = intervals * options.RetransmitInterval;
         if (_requestedAt is not { } since
             || (now - since >= timeout && !context.Saturation.MayBeQueued(since, now, peer)))
@@ -63,7 +66,7 @@ internal sealed class SyncSession(
         {
             _requestedAt = clock.MonotonicClock;
             _unanswered++;
-            context.Links.Send(peer, new HoldingsRequest(context.Self, round, _index, _after));
+            context.Links.Send(peer, new HoldingsRequest(context.Self, round, _nextIndex, _afterSlot));
         }
     }
 
@@ -78,16 +81,16 @@ internal sealed class SyncSession(
     /// <returns>False when it is not the chunk that was asked for.</returns>
     public bool Take(Holdings holdings)
     {
-        if (!WantsChunk || holdings.Index != _index || holdings.After != _after)
+        if (!WantsChunk || holdings.Index != _nextIndex || holdings.After != _afterSlot)
         {
             return false;
         }
 
         _unanswered = 0;
-        if (_start is { } start && start != holdings.Start)
+        if (_peerIncarnation is { } start && start != holdings.Start)
         {
             // The acceptor has restarted since, and lists its objects in another order.
-            (_start, _index, _after) = (null, 0, 0);
+            (_peerIncarnation, _nextIndex, _afterSlot) = (null, 0, 0);
             if (holdings.Index > 0 || holdings.After > 0)
             {
                 RequestChunk();
@@ -95,16 +98,17 @@ internal sealed class SyncSession(
             }
         }
 
-        (_start, _next, _index, _after) = (holdings.Start, holdings, holdings.NextIndex, holdings.NextAfter);
+        (_peerIncarnation, _nextChunk, _nextIndex, _afterSlot) =
+            (holdings.Start, holdings, holdings.NextIndex, holdings.NextAfter);
         AdoptNext();
         return true;
     }
 
     private void AdoptNext()
     {
-        if (_chunk is null && _next is not null)
+        if (_chunk is null && _nextChunk is not null)
         {
-            (_chunk, _next) = (_next, null);
+            (_chunk, _nextChunk) = (_nextChunk, null);
             Token += VoteSet.MaxMembers;
             AdoptAgain();
             RequestChunk();

@@ -26,7 +26,7 @@ internal sealed class ObjectPhase1
     private readonly SlotRing<Ballot> _ballots;
     private readonly long[] _nextSlots;
     private long _covered;
-    private long? _lastLive;
+    private long? _lastSurvivingSlot;
     private ReplicaId? _coveredBy;
     private ReplicaId? _decidedBy;
 
@@ -71,7 +71,7 @@ internal sealed class ObjectPhase1
     public ReplicaId? StateSource => Base > _covered ? _decidedBy : _coveredBy;
 
     /// <summary>The last slot that has a vote or is decided.</summary>
-    public long Last => Math.Max(_lastLive is { } last ? last : _votes.Last, Decided);
+    public long Last => Math.Max(_lastSurvivingSlot is { } last ? last : _votes.Last, Decided);
 
     /// <summary>The members that have reported all their votes.</summary>
     public VoteSet Complete { get; private set; }
@@ -131,7 +131,7 @@ internal sealed class ObjectPhase1
 
     /// <summary>
     /// Discards the votes that conflict with a transaction, and so must not be proposed again. An owner proposes after
-    /// a hold or a commit only when it knows that slot to be decided, and records that in
+    /// a hold (a prepare record) or a commit only when it knows that slot to be decided, and records that in
     /// <see cref="Proposal.Decided"/>. If a later vote records less, its proposer had another value in that slot. The
     /// proposer with the higher ballot would have adopted the other vote if that had been decided. So the vote with the
     /// lower ballot is not decided, and never will be.
@@ -140,7 +140,7 @@ internal sealed class ObjectPhase1
     /// <param name="isTied">Whether that slot has a hold or a commit.</param>
     public void DiscardDeadVotes(long executed, bool isTied)
     {
-        var tyingSlots = new List<long>();
+        var lockingSlots = new List<long>();
         for (var slot = executed + 1; slot <= _votes.Last; slot++)
         {
             if (VoteIn(slot) is not { } vote)
@@ -149,14 +149,14 @@ internal sealed class ObjectPhase1
             }
 
             // A conflict is possible only in the slots that the vote's proposer still had in flight.
-            var first = tyingSlots.BinarySearch(vote.Decided + 1);
+            var first = lockingSlots.BinarySearch(vote.Decided + 1);
             var isDead = isTied && vote.Decided < executed;
-            for (var index = first < 0 ? ~first : first; !isDead && index < tyingSlots.Count; index++)
+            for (var index = first < 0 ? ~first : first; !isDead && index < lockingSlots.Count; index++)
             {
-                isDead = _ballots[slot] < _ballots[tyingSlots[index]];
-                if (_ballots[slot] > _ballots[tyingSlots[index]])
+                isDead = _ballots[slot] < _ballots[lockingSlots[index]];
+                if (_ballots[slot] > _ballots[lockingSlots[index]])
                 {
-                    _votes[tyingSlots[index]] = null;
+                    _votes[lockingSlots[index]] = null;
                 }
             }
 
@@ -166,14 +166,14 @@ internal sealed class ObjectPhase1
             }
             else if (vote.Share is { Ties: true })
             {
-                tyingSlots.Add(slot);
+                lockingSlots.Add(slot);
             }
         }
 
-        _lastLive = Math.Max(_votes.Last, executed);
-        while (_lastLive > executed && VoteIn(_lastLive.Value) is null)
+        _lastSurvivingSlot = Math.Max(_votes.Last, executed);
+        while (_lastSurvivingSlot > executed && VoteIn(_lastSurvivingSlot.Value) is null)
         {
-            _lastLive--;
+            _lastSurvivingSlot--;
         }
     }
 

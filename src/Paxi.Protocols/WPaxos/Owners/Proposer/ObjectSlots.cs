@@ -6,7 +6,7 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// An owner's open proposals for one object. They may reach a quorum in any order, but leave in order.
+/// An owner's proposals in flight for one object. They may reach a quorum in any order, but are reported in slot order.
 /// </summary>
 internal sealed class ObjectSlots(Ballot ballot, long decided)
 {
@@ -24,7 +24,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
 
     public int Open => (int)(Last - Decided);
 
-    /// <summary>The last slot in which a hold or a commit was proposed in this ballot; 0 when there is none.</summary>
+    /// <summary>The last slot of this ballot with a transaction's prepare (hold) or commit; 0 if none.</summary>
     public long LastLockingSlot { get; private set; }
 
     /// <summary>The size of the open proposals.</summary>

@@ -42,7 +42,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     private TimeSpan _roundTrip;
 
     /// <summary>Whether a <see cref="FillDue"/> is in the mailbox.</summary>
-    private bool _isFillQueued;
+    private bool _isFillDueQueued;
 
     /// <summary>Whether the object was ever given up. Votes for its slots may then still be reported.</summary>
     private bool _hasGivenUp;
@@ -108,7 +108,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
                 _losses = Math.Max(0, _losses - ownership.OnDecided(decided));
                 break;
             case FillDue:
-                _isFillQueued = false;
+                _isFillDueQueued = false;
                 (_state as Ownership)?.Fill();
                 break;
             case TakeOver:
@@ -200,9 +200,9 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             return;
         }
 
-        if (request.IsRead && _state is Ownership { CanRead: true } reader)
+        if (request.IsRead && _state is Ownership { CanRead: true } readable)
         {
-            reader.OfferRead(request);
+            readable.OfferRead(request);
             return;
         }
 
@@ -250,7 +250,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     /// </summary>
     private void FillNowOrQueue(Ownership ownership)
     {
-        if (_isFillQueued)
+        if (_isFillDueQueued)
         {
             return;
         }
@@ -261,7 +261,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             return;
         }
 
-        _isFillQueued = true;
+        _isFillDueQueued = true;
         Self.Tell(FillDue.Instance);
     }
 

@@ -17,10 +17,10 @@ internal sealed class Preparing : OwnerState
     private readonly IOwnerHost _host;
 
     /// <summary>When phase 1 began or last made progress. There may be many votes to transfer.</summary>
-    private TimeSpan _advancedAt;
+    private TimeSpan _progressAt;
 
     /// <summary>The delay before silent members are asked again. It doubles until there is progress.</summary>
-    private TimeSpan _pause;
+    private TimeSpan _retransmitDelay;
 
     private Preparing(IOwnerHost host, ObjectPhase1 promises, Ballot previous) =>
         (_host, Promises, Previous) = (host, promises, previous);
@@ -35,12 +35,12 @@ internal sealed class Preparing : OwnerState
     public bool IsWon => Promises.IsWon(Replica.Quorums.IndexOf(Replica.Self));
 
     /// <summary>Whether there has been no progress for so long that there is probably no quorum.</summary>
-    public bool IsOverdue => _host.Now - Replica.Saturation.TimeoutStart(_advancedAt) > _host.Timeout;
+    public bool IsOverdue => _host.Now - Replica.Saturation.TimeoutStart(_progressAt) > _host.Timeout;
 
     private ReplicaContext Replica => _host.Start.Context;
 
     /// <summary>The object's voters, and this replica, whose own promise is always needed.</summary>
-    private VoteSet All => Replica.KeyQuorums.Of(_host.Start.Object).Voters is var voters
+    private VoteSet MembersToAsk => Replica.KeyQuorums.Of(_host.Start.Object).Voters is var voters
         && Replica.Quorums.IndexOf(Replica.Self) is >= 0 and var self ? voters.With(self) : voters;
 
     /// <param name="decided">The last slot that the local acceptor knows to be decided.</param>
@@ -55,8 +55,8 @@ internal sealed class Preparing : OwnerState
     /// <summary>Asks all voters. The timeouts count from here.</summary>
     public void Start()
     {
-        (_advancedAt, _pause) = (_host.Now, _host.Start.Options.RetransmitInterval);
-        SendPrepare(All, isFirst: true);
+        (_progressAt, _retransmitDelay) = (_host.Now, _host.Start.Options.RetransmitInterval);
+        SendPrepare(MembersToAsk, isFirst: true);
         ScheduleRetransmit();
     }
 
@@ -66,7 +66,7 @@ internal sealed class Preparing : OwnerState
         var outcome = promise.Ballot == Promises.Ballot ? Promises.Add(member, promise) : PromiseOutcome.Ignored;
         if (outcome != PromiseOutcome.Ignored)
         {
-            (_advancedAt, _pause) = (_host.Now, _host.Start.Options.RetransmitInterval);
+            (_progressAt, _retransmitDelay) = (_host.Now, _host.Start.Options.RetransmitInterval);
         }
 
         if (outcome == PromiseOutcome.AskNext)
@@ -81,22 +81,22 @@ internal sealed class Preparing : OwnerState
     /// </summary>
     public void Retransmit()
     {
-        var silent = All.Except(Promises.Complete);
+        var silent = MembersToAsk.Except(Promises.Complete);
         var queued = VoteSet.Empty;
         foreach (var member in silent)
         {
-            var isQueued = _host.Now - _advancedAt < MaxQueuedPauses * _pause
-                && Replica.Saturation.MayBeQueued(_advancedAt, _host.Now, Replica.Members[member]);
+            var isQueued = _host.Now - _progressAt < MaxQueuedPauses * _retransmitDelay
+                && Replica.Saturation.MayBeQueued(_progressAt, _host.Now, Replica.Members[member]);
             queued = isQueued ? queued.With(member) : queued;
         }
 
-        _pause *= queued.IsEmpty ? 2 : 1;
+        _retransmitDelay *= queued.IsEmpty ? 2 : 1;
         SendPrepare(silent.Except(queued), isFirst: false);
         ScheduleRetransmit();
     }
 
     private void ScheduleRetransmit() =>
-        _host.Timers.StartSingleTimer(RetransmitDue.Instance, RetransmitDue.Instance, _pause);
+        _host.Timers.StartSingleTimer(RetransmitDue.Instance, RetransmitDue.Instance, _retransmitDelay);
 
     /// <summary>Requests the next chunk of votes from each member. Members at the same slot share a message.</summary>
     private void SendPrepare(VoteSet members, bool isFirst)
@@ -104,17 +104,17 @@ internal sealed class Preparing : OwnerState
         while (!members.IsEmpty)
         {
             var next = -1L;
-            var same = VoteSet.Empty;
+            var membersAtSlot = VoteSet.Empty;
             foreach (var member in members)
             {
                 var slot = Promises.NextOf(member);
                 next = next < 0 ? slot : next;
-                same = slot == next ? same.With(member) : same;
+                membersAtSlot = slot == next ? membersAtSlot.With(member) : membersAtSlot;
             }
 
             var prepare = new Prepare(Replica.Self, _host.Start.Object, Promises.Ballot, next);
-            _host.TellRouter(new Solicit(prepare, same, isFirst));
-            members = members.Except(same);
+            _host.TellRouter(new Solicit(prepare, membersAtSlot, isFirst));
+            members = members.Except(membersAtSlot);
         }
     }
 

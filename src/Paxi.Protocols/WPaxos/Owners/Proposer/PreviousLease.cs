@@ -7,7 +7,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>Finds from the promises whether the previous owner may hold a lease (rule 4 in LeaseMessages.cs).</summary>
 internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)
 {
-    private LeaseHolders _listed;
+    private LeaseHolders _listedHolders;
     private VoteSet _promised;
     private Ballot _highestVote;
 
@@ -30,7 +30,7 @@ internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)
         _promised = _promised.With(Quorums.IndexOf(promise.From));
         if (_expiresAt is null)
         {
-            _listed = _listed.Union(promise.Holders);
+            _listedHolders = _listedHolders.Union(promise.Holders);
             for (var index = 0; index < promise.Votes.Count; index++)
             {
                 _highestVote = Ballot.Max(_highestVote, promise.Votes[index].Place.Ballot);
@@ -58,7 +58,7 @@ internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)
 
         // If it had a lease, some acceptor of the phase-1 quorum would have listed it.
         var member = Quorums.IndexOf(previous.Owner);
-        if (!_listed.Contains(member))
+        if (!_listedHolders.Contains(member))
         {
             return null;
         }

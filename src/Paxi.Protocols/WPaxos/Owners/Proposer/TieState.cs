@@ -2,7 +2,10 @@ using Akka.Actor;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>A state of a <see cref="TransactionLock"/>, which lists the transitions.</summary>
+/// <summary>
+/// What an owner knows about a tie: a transaction record in the last slot that locks the object.
+/// <see cref="TransactionLock"/> lists the transitions.
+/// </summary>
 internal abstract class TieState
 {
     public sealed class Unknown : TieState

@@ -6,7 +6,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The read leases that this replica holds, and the objects that they cover (rule 2 in LeaseMessages.cs).
+/// The read leases that this replica holds, with which it answers reads without asking a quorum (rule 2 in
+/// LeaseMessages.cs). Each acceptor grants one lease for all objects, and reports those that were stolen in a stream of
+/// losses. An object is covered while a phase-2 quorum has leases running, and has confirmed it in the current streams.
 /// <code>
 /// Idle           → Renewing   a read in the mode "leader" arrives for an owned object
 /// Renewing       → Idle       none has arrived for the idle timeout

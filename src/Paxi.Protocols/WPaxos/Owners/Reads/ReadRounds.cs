@@ -65,7 +65,8 @@ internal sealed class ReadRounds(
     public void OnConfirmed(Confirmed confirmed)
     {
         if (!router.IsFromMember(confirmed.From) || confirmed.Start != router.Start
-            || (Count(confirmed) ?? Absence.OnConfirmed(confirmed) ?? Quorum.OnConfirmed(confirmed)) is not { } round)
+            || (CountAnswer(confirmed) ?? Absence.OnConfirmed(confirmed) ?? Quorum.OnConfirmed(confirmed))
+                is not { } round)
         {
             return;
         }
@@ -128,7 +129,7 @@ internal sealed class ReadRounds(
     }
 
     /// <returns>The round, if this answer completes its quorum.</returns>
-    private ReadRound? Count(Confirmed confirmed)
+    private ReadRound? CountAnswer(Confirmed confirmed)
     {
         if (!_rounds.TryCount(confirmed.Round, confirmed.From, out ReadRound? round, out _))
         {

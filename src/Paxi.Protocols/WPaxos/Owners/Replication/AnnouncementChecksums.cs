@@ -2,7 +2,7 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Keeps a checksum of all announcements to each member, with which it detects a lost one.</summary>
+/// <summary>Keeps a checksum of the decisions announced to each member, so that the member can detect a loss.</summary>
 internal sealed class AnnouncementChecksums(RouterContext router)
 {
     private readonly ulong[] _checksums = new ulong[router.Replica.Members.Length];

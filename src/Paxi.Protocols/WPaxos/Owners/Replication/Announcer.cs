@@ -6,7 +6,7 @@ using Paxi.Actors.Store;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Announces the decisions of the owner actors.
+/// Tells the local roles and the peers which slots the owner actors have decided, as follows:
 /// <code>
 /// the local roles        places or proposals                   at the router's next flush
 /// members asked to vote  places (object, ballot and slot)      with their next round, or after a short delay
@@ -102,13 +102,13 @@ internal sealed class Announcer(RouterContext router)
         for (var from = 0; from < _decided.Count;)
         {
             var isOwn = _decided[from].IsOwn;
-            var run = new List<Proposal>();
+            var proposals = new List<Proposal>();
             for (; from < _decided.Count && _decided[from].IsOwn == isOwn; from++)
             {
-                run.Add(_decided[from].Proposal);
+                proposals.Add(_decided[from].Proposal);
             }
 
-            var execute = new ExecuteDecided(run, isOwn);
+            var execute = new ExecuteDecided(proposals, isOwn);
             _sent.Enqueue(execute);
             router.Tell(WPaxosRoles.Learner, execute);
         }

@@ -49,11 +49,11 @@ internal sealed class ContendedObjects(RouterContext router)
     private SortedDictionary<ReplicaId, Claimant> _claimants = [];
 
     /// <summary>The claims that this replica repeats, with the origin of the transaction that renewed each.</summary>
-    private SortedDictionary<ulong, (ReplicaId Origin, TimeSpan RenewedAt)> _own = [];
+    private SortedDictionary<ulong, (ReplicaId Origin, TimeSpan RenewedAt)> _ownClaims = [];
     private TimeSpan _repeatAt;
 
     /// <summary>The number of objects that this replica claims.</summary>
-    public int Count => _own.Count;
+    public int Count => _ownClaims.Count;
 
     /// <summary>How long an announcement is valid. A claim is announced four times in this period.</summary>
     private TimeSpan Validity => 2 * router.Options.ElectionTimeout;
@@ -62,7 +62,7 @@ internal sealed class ContendedObjects(RouterContext router)
     public void Resume(ContendedObjects before)
     {
         _claimants = before._claimants;
-        _own = before._own;
+        _ownClaims = before._ownClaims;
     }
 
     public bool IsClaimed(ObjectKey key) => ClaimantOf([key], router.Self) is not null;
@@ -110,9 +110,9 @@ internal sealed class ContendedObjects(RouterContext router)
     public void Claim(ObjectKey key, ReplicaId origin)
     {
         var hash = StableHash.Of(key);
-        if (!_own.ContainsKey(hash))
+        if (!_ownClaims.ContainsKey(hash))
         {
-            if (_own.Count == MaxClaims)
+            if (_ownClaims.Count == MaxClaims)
             {
                 return;
             }
@@ -120,7 +120,7 @@ internal sealed class ContendedObjects(RouterContext router)
             Announce([hash]);
         }
 
-        _own[hash] = (origin, router.Now);
+        _ownClaims[hash] = (origin, router.Now);
     }
 
     /// <summary>
@@ -129,7 +129,7 @@ internal sealed class ContendedObjects(RouterContext router)
     /// </summary>
     public void OnUsed(ObjectKey key, ReplicaId origin)
     {
-        var isContended = _own.TryGetValue(StableHash.Of(key), out var last)
+        var isContended = _ownClaims.TryGetValue(StableHash.Of(key), out var last)
             ? last.Origin != origin
             : ClaimantOf([key], router.Self) is { } claimant && claimant != router.Self;
         if (isContended)
@@ -164,10 +164,10 @@ internal sealed class ContendedObjects(RouterContext router)
         }
 
         _repeatAt = now + (Validity / 4);
-        RemoveWhere(_own, claim => now - claim.RenewedAt > IdleTimeouts * router.Options.ElectionTimeout);
-        if (_own.Count > 0)
+        RemoveWhere(_ownClaims, claim => now - claim.RenewedAt > IdleTimeouts * router.Options.ElectionTimeout);
+        if (_ownClaims.Count > 0)
         {
-            Announce([.. _own.Keys]);
+            Announce([.. _ownClaims.Keys]);
         }
 
         foreach (var claimant in _claimants.Values)

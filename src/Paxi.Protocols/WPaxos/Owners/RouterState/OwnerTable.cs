@@ -11,7 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 internal readonly record struct OwnerRow
 {
     /// <summary>
-    /// A slot or a time, shifted left by two bits, which hold <see cref="HasNewSlot"/> and <see cref="IsOwned"/>.
+    /// A slot or a time, shifted left by two bits. Bit 1 is <see cref="HasNewSlot"/>, and bit 0 <see cref="IsOwned"/>.
     /// </summary>
     private readonly long _packed;
 
@@ -94,17 +94,17 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
 }
 
 /// <summary>
-/// The rows of all objects for which this replica has seen a ballot, and the active owner actors. As in 2Q (Johnson,
-/// Shasha, VLDB 1994), actors that were used only once are in a separate, smaller queue. Otherwise, writing many
-/// objects once each would evict the busy actors, and each actor would live just long enough to be expensive to
-/// collect.
+/// Records who owns each object for which this replica has seen a ballot, and the active owner actors in eviction
+/// order. As in 2Q (Johnson, Shasha, VLDB 1994), actors that were used only once are in a separate, smaller queue.
+/// Otherwise, writing many objects once each would evict the busy actors, and each actor would live just long enough to
+/// be expensive to collect.
 /// </summary>
 internal sealed class OwnerTable
 {
     public const int MaxRecentReads = 1024;
 
     /// <summary>One in this many of the allowed actors may have been used only once.</summary>
-    private const int OnceShare = 16;
+    private const int UsedOnceDivisor = 16;
 
     private readonly ObjectTable<(OwnerRow Row, ObjectUsage Usage)> _rows = new();
     private readonly SortedDictionary<ReplicaId, int> _objectsByOwner = [];
@@ -117,7 +117,7 @@ internal sealed class OwnerTable
     private readonly LinkedList<ActiveOwner> _usedAgain = new();
 
     /// <summary>A sample of the objects that were recently read without an actor, for an orderly stop.</summary>
-    private readonly ObjectKey?[] _read = new ObjectKey?[MaxRecentReads];
+    private readonly ObjectKey?[] _recentReads = new ObjectKey?[MaxRecentReads];
 
     public int Objects => _rows.Count;
 
@@ -155,8 +155,8 @@ internal sealed class OwnerTable
             Owned += (value.IsOwned ? 1 : 0) - (row.IsOwned ? 1 : 0);
             if (row.Ballot != value.Ballot)
             {
-                Count(row.Ballot, -1);
-                Count(value.Ballot, 1);
+                CountForOwner(row.Ballot, -1);
+                CountForOwner(value.Ballot, 1);
                 entry.Usage = default;
             }
 
@@ -175,7 +175,7 @@ internal sealed class OwnerTable
     public void NoteRead(ObjectKey key)
     {
         var number = _rows.Find(key);
-        _read[number % _read.Length] = _rows.KeyAt(number);
+        _recentReads[number % _recentReads.Length] = _rows.KeyAt(number);
     }
 
     /// <summary>Records a ballot for the object. The owner of a lower ballot no longer owns it.</summary>
@@ -194,7 +194,7 @@ internal sealed class OwnerTable
     /// were used repeatedly alternate with objects that were read without an actor. Objects that were used once follow.
     /// </summary>
     public IEnumerable<ObjectKey> RecentlyUsed() =>
-        _usedAgain.Reverse().Select(static owner => owner.Key).Index().Concat(_read.OfType<ObjectKey>().Index())
+        _usedAgain.Reverse().Select(static owner => owner.Key).Index().Concat(_recentReads.OfType<ObjectKey>().Index())
             .OrderBy(static ranked => ranked.Index).Select(static ranked => ranked.Item)
             .Union(_usedOnce.Reverse().Select(static owner => owner.Key))
             .Where(key => this[key].IsOwned);
@@ -235,7 +235,7 @@ internal sealed class OwnerTable
     /// <param name="max">The limit for all actors. The limit for those used once is a sixteenth of it.</param>
     public ActiveOwner? NextToEvict(int max)
     {
-        var maxUsedOnce = max / OnceShare;
+        var maxUsedOnce = max / UsedOnceDivisor;
         if (_usedOnce.Count > maxUsedOnce)
         {
             return _usedOnce.First!.Value;
@@ -264,7 +264,7 @@ internal sealed class OwnerTable
         }
     }
 
-    private void Count(Ballot ballot, int objects)
+    private void CountForOwner(Ballot ballot, int objects)
     {
         if (!ballot.IsZero)
         {

@@ -5,8 +5,9 @@ namespace Paxi.Protocols.WPaxos;
 // paxi status --id Z.N counts the keys that wait to return as away-from-home. Some return only after their next use.
 
 /// <summary>
-/// Hands objects back to their home zones after an outage or a transaction has brought them here. The home does not
-/// steal them, because only the owner knows whether that would interrupt a transaction.
+/// Hands objects back to their home zones, the zones that the configuration prefers as their owners, after an outage or
+/// a transaction has brought them here. The home does not steal them, because only the owner knows whether that would
+/// interrupt a transaction.
 /// <para>
 /// Only a request puts an object on the list, and each entry has a limited number of attempts. So replicas that
 /// disagree about a home do not keep passing an unused object back and forth.
@@ -31,7 +32,7 @@ internal sealed class HomeReturns(
     public int Count => _entries.Count;
 
     /// <summary>The least time that an object stays, which lets it serve the requests that brought it here.</summary>
-    private TimeSpan Stay => router.Options.ElectionTimeout + (4 * router.Neighbours.EstimatedRoundTrip);
+    private TimeSpan MinStay => router.Options.ElectionTimeout + (4 * router.Neighbours.EstimatedRoundTrip);
 
     public ObjectKey[] ToArray() => [.. _entries.Keys.Where(key => table[key].IsOwned)];
 
@@ -59,12 +60,12 @@ internal sealed class HomeReturns(
 
         if (_entries.TryGetValue(key, out var entry))
         {
-            entry.Value = new Return(key, router.Now + Stay, Attempts: 0);
+            entry.Value = new Return(key, router.Now + MinStay, Attempts: 0);
         }
         else if (_entries.Count < table.Objects + table.Active)
         {
             var queue = _queues.GetValueOrDefault(zone) ?? (_queues[zone] = new());
-            _entries.Add(key, queue.AddLast(new Return(key, router.Now + Stay, Attempts: 0)));
+            _entries.Add(key, queue.AddLast(new Return(key, router.Now + MinStay, Attempts: 0)));
         }
     }
 
@@ -99,7 +100,7 @@ internal sealed class HomeReturns(
         else if (router.Now >= due && router.LiveHomeOf(key) is { } home && router.VotersOf(key).CanPrepare)
         {
             moves.HandOver(key, home);
-            entry.Value = new Return(key, router.Now + ((attempts + 1) * Stay), attempts + 1);
+            entry.Value = new Return(key, router.Now + ((attempts + 1) * MinStay), attempts + 1);
         }
     }
 

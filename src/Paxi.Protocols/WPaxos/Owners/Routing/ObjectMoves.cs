@@ -9,7 +9,7 @@ namespace Paxi.Protocols.WPaxos;
 /// Moves each object of this replica towards the source of its requests (WPaxos, section 5).
 /// <list type="bullet">
 /// <item>The steal policy decides between zones while requests from other replicas keep coming.</item>
-/// <item>Each such period, however short, is one use for the object's <see cref="ZoneStreak"/>.</item>
+/// <item>Each period of such requests, however short, is one use for the object's <see cref="ZoneStreak"/>.</item>
 /// <item>
 /// Within a zone, the object follows a <see cref="ReplicaStreak"/>. That is slow, because phase 1 costs more than the
 /// hop that it saves.
@@ -65,33 +65,33 @@ internal sealed class ObjectMoves(
 
         ref var streak = ref table.UsageOf(key).Streak;
         streak.OnRequest(asked.Zone);
-        var node = Find(key, ballot);
+        var node = FindPeriod(key, ballot);
         if (node is null && asked == router.Self)
         {
             return false;
         }
 
-        var (now, isForeign) = (router.Now, asked.Zone != router.Self.Zone);
-        node ??= Begin(key, ballot);
+        var (now, isFromOtherZone) = (router.Now, asked.Zone != router.Self.Zone);
+        node ??= BeginPeriod(key, ballot);
         var period = node.Value;
         if (asked != router.Self)
         {
-            Extend(node);
+            ExtendPeriod(node);
         }
 
-        var isWanted = false;
-        if (isForeign && !period.IsInStreak && CountsAsUse(key, period, isTransaction))
+        var shouldMove = false;
+        if (isFromOtherZone && !period.IsInStreak && CountsAsUse(key, period, isTransaction))
         {
             period.IsInStreak = true;
-            isWanted = streak.Extend(asked.Zone);
+            shouldMove = streak.Extend(asked.Zone);
         }
 
-        period.Policy ??= isForeign ? _createPolicy() : null;
-        isWanted |= period.Policy is MajorityPolicy weighted
+        period.Policy ??= isFromOtherZone ? _createPolicy() : null;
+        shouldMove |= period.Policy is MajorityPolicy weighted
             ? weighted.Hit(asked, now, router.Demand?.WeightOf(asked.Zone) ?? 1)
             : period.Policy?.Hit(asked, now) == true;
         var isStreak = period.Replicas.Hit(asked, now, ReplicaStreakLength * router.Options.ElectionTimeout);
-        return isForeign ? isWanted && router.LiveHomeOf(key) is null : isStreak && asked != router.Self;
+        return isFromOtherZone ? shouldMove && router.LiveHomeOf(key) is null : isStreak && asked != router.Self;
     }
 
     /// <summary>Whether a request from another zone makes its period count for the <see cref="ZoneStreak"/>.</summary>
@@ -130,7 +130,7 @@ internal sealed class ObjectMoves(
         }
 
         var ballot = table[key].Ballot;
-        var period = (Find(key, ballot) ?? Begin(key, ballot)).Value;
+        var period = (FindPeriod(key, ballot) ?? BeginPeriod(key, ballot)).Value;
         if (!(router.Now < period.Move?.Until))
         {
             router.Counts.Handovers.Add();
@@ -180,8 +180,8 @@ internal sealed class ObjectMoves(
     public bool TryAwaitSubstitute(ObjectKey key)
     {
         var ballot = table[key].Ballot;
-        var node = Find(key, ballot) ?? Begin(key, ballot);
-        Extend(node);
+        var node = FindPeriod(key, ballot) ?? BeginPeriod(key, ballot);
+        ExtendPeriod(node);
         node.Value.SubstituteUntil ??= router.Now + (SubstituteTimeout * router.Options.RetransmitInterval);
         return router.Now < node.Value.SubstituteUntil;
     }
@@ -190,32 +190,32 @@ internal sealed class ObjectMoves(
     {
         while (_byAge.First is { } oldest && router.Now - oldest.Value.RequestedAt >= router.Options.OwnerIdle)
         {
-            End(oldest);
+            EndPeriod(oldest);
         }
     }
 
-    private LinkedListNode<Period>? Find(ObjectKey key, Ballot ballot) =>
+    private LinkedListNode<Period>? FindPeriod(ObjectKey key, Ballot ballot) =>
         _periods.Count > 0 && _periods.TryGetValue(key, out var node) && node.Value.Ballot == ballot ? node : null;
 
-    private LinkedListNode<Period> Begin(ObjectKey key, Ballot ballot)
+    private LinkedListNode<Period> BeginPeriod(ObjectKey key, Ballot ballot)
     {
         var obsolete = _periods.GetValueOrDefault(key);
         if ((obsolete ?? (_periods.Count >= router.Options.MaxOwners ? _byAge.First : null)) is { } replaced)
         {
-            End(replaced);
+            EndPeriod(replaced);
         }
 
         return _periods[key] = _byAge.AddLast(new Period(key, ballot) { RequestedAt = router.Now });
     }
 
-    private void Extend(LinkedListNode<Period> node)
+    private void ExtendPeriod(LinkedListNode<Period> node)
     {
         node.Value.RequestedAt = router.Now;
         _byAge.Remove(node);
         _byAge.AddLast(node);
     }
 
-    private void End(LinkedListNode<Period> node)
+    private void EndPeriod(LinkedListNode<Period> node)
     {
         _periods.Remove(node.Value.Key);
         _byAge.Remove(node);

@@ -35,7 +35,7 @@ internal sealed class Routes(
     private const int FirstRoundTrips = 4;
 
     /// <summary>After this many election timeouts, a replica that does not know a ballot has missed it.</summary>
-    private const int StaleAfter = 4;
+    private const int StaleTimeouts = 4;
 
     private readonly List<ForwardBatch> _forwards = [];
 
@@ -259,7 +259,7 @@ internal sealed class Routes(
         }
 
         // A recent ballot may still be on its way to that replica.
-        if (router.Now - row.SeenAt <= StaleAfter * router.Options.ElectionTimeout)
+        if (router.Now - row.SeenAt <= StaleTimeouts * router.Options.ElectionTimeout)
         {
             return;
         }

@@ -9,9 +9,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The router's part in sweeps (SweepMessages.cs). It stops requests for keys that are about to be erased. It also
-/// stops late duplicates of commands whose key is erased, because that key could no longer deduplicate them.
-/// And it tells clients to replace their sessions before those are evicted.
+/// The router's part in sweeps, the garbage collection of dead keys (SweepMessages.cs). It stops requests for keys that
+/// are about to be erased, and late duplicates of commands whose key is erased and can no longer deduplicate them. It
+/// also tells clients to replace their sessions before <see cref="ErasedSessions"/> evicts those.
 /// </summary>
 internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
 {
@@ -22,7 +22,7 @@ internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
 
     private readonly FrozenKeys _frozen = new(context);
 
-    /// <summary>It is computed once, because the sessions do not change within an epoch.</summary>
+    /// <summary>Clients must replace sessions below this ID. It does not change within an epoch.</summary>
     private ulong? _renewalMark;
 
     /// <summary>
@@ -66,8 +66,8 @@ internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
 
     private List<Batch> WithoutLateWrites(Batch batch, ErasedSessions sessions, ulong renewalMark)
     {
-        var (blocks, answers, floor) = (new List<Batch>(), default(ResultBlocks), new byte[sizeof(ulong)]);
-        BinaryPrimitives.WriteUInt64LittleEndian(floor, Math.Max(sessions.Floor, renewalMark));
+        var (blocks, answers, lowestAcceptedId) = (new List<Batch>(), default(ResultBlocks), new byte[sizeof(ulong)]);
+        BinaryPrimitives.WriteUInt64LittleEndian(lowestAcceptedId, Math.Max(sessions.Floor, renewalMark));
         for (var reader = new BatchReader(batch); reader.NextBlock();)
         {
             var (highest, commands) = (sessions.HighestOf(reader.Session), new List<(long, ReadOnlyMemory<byte>)>());
@@ -112,7 +112,7 @@ internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
         {
             answers ??= new ResultBlocks(1);
             answers.Begin(session);
-            answers.Add(sequence, status, status == CommandStatus.SessionExpired ? floor : []);
+            answers.Add(sequence, status, status == CommandStatus.SessionExpired ? lowestAcceptedId : []);
         }
     }
 

@@ -26,7 +26,7 @@ internal sealed class OrderlyStop(
 
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(2);
 
-    private readonly Queue<ObjectKey> _busy = new();
+    private readonly Queue<ObjectKey> _toHandOver = new();
     private readonly List<(ObjectKey Object, ReplicaId To, TimeSpan SentAt)> _moving = [];
     private readonly List<(ObjectKey[] Objects, OwnedRequest Request)> _deferred = [];
     private readonly List<IActorRef> _askers = [];
@@ -60,8 +60,8 @@ internal sealed class OrderlyStop(
     }
 
     /// <summary>
-    /// Holds a new transaction until the announcement. Here it would lose its objects halfway, and the heir would send
-    /// it back.
+    /// Holds a new transaction until the announcement. Here it would lose its objects halfway, and the successor would
+    /// send it back.
     /// </summary>
     /// <returns>False if the transaction can be routed now.</returns>
     public bool TryDefer(ObjectKey[] objects, OwnedRequest request)
@@ -81,7 +81,7 @@ internal sealed class OrderlyStop(
         var hasSuccessor = router.Quorums.IndexOf(router.Self) >= 0
             && groups.Any(static voters => voters.Successor is not null);
 
-        // The heir of each rule's keys; null where phase 1 is impossible.
+        // The successor for each rule's keys; null where phase 1 is impossible.
         var successors = Array.ConvertAll(groups, static voters => voters.CanPrepare ? voters.Successor : null);
         var elapsed = router.Now - _beganAt;
 
@@ -94,7 +94,7 @@ internal sealed class OrderlyStop(
             announcer.AnnounceAll();
             foreach (var key in owners.Table.RecentlyUsed().Take(hasFixedOwners ? 0 : MaxObjects))
             {
-                _busy.Enqueue(key);
+                _toHandOver.Enqueue(key);
             }
         }
 
@@ -156,7 +156,7 @@ internal sealed class OrderlyStop(
             }
         }
 
-        while (_moving.Count < MaxMoving && _busy.TryDequeue(out var key))
+        while (_moving.Count < MaxMoving && _toHandOver.TryDequeue(out var key))
         {
             if (owners.Table[key].IsOwned && successorOf(key) is { } successor)
             {

@@ -186,13 +186,13 @@ internal sealed class OwnershipChanges(
             // The sender, which may be stopping too, must choose another replica.
             stop.Announce();
         }
-        else if (router.IsFromMember(handover.From) && Accepts(handover, row, voters))
+        else if (router.IsFromMember(handover.From) && ShouldAccept(handover, row, voters))
         {
             owners.TakeOver(handover.Object);
         }
     }
 
-    private bool Accepts(Handover handover, OwnerRow row, KeyVoters voters)
+    private bool ShouldAccept(Handover handover, OwnerRow row, KeyVoters voters)
     {
         // No phase 1 is needed. The sender may want an unfinished transaction on the object to be settled.
         if (row.IsOwned)
@@ -233,7 +233,7 @@ internal sealed class OwnershipChanges(
             return;
         }
 
-        var samples = unsettled.AreRecovered ? 0 : MaxRandomTakeOvers;
+        var randomAttemptsLeft = unsettled.AreRecovered ? 0 : MaxRandomTakeOvers;
 
         // Without a quorum nothing can be settled, and an owner that can still commit would lose the object.
         foreach (var (key, reported) in unsettled.Objects.Where(open => router.VotersOf(open.Object).CanPrepare))
@@ -254,6 +254,6 @@ internal sealed class OwnershipChanges(
             }
         }
 
-        bool IsChosenAtRandom() => samples-- > 0 && router.Random.Next(TakeOverOdds) == 0;
+        bool IsChosenAtRandom() => randomAttemptsLeft-- > 0 && router.Random.Next(TakeOverOdds) == 0;
     }
 }

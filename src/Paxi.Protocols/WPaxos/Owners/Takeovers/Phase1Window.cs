@@ -10,7 +10,8 @@ namespace Paxi.Protocols.WPaxos;
 /// suspicions and steals, which add more messages until nothing completes.
 /// <para>
 /// A fixed limit would be too low for long links. The limit therefore grows with each round trip while phase 1 takes
-/// about as long as it does without load, and shrinks in proportion when it takes longer.
+/// about as long as it does without load, and shrinks in proportion when it takes longer. A run is the phase 1 of
+/// one object.
 /// </para>
 /// </summary>
 internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVoters voters)
@@ -39,7 +40,7 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
     private long _reducedAfter;
 
     private int _limit = InitialLimit;
-    private long _admitted;
+    private long _lastRunNumber;
     private TimeSpan _unloadedDuration;
 
     /// <summary>A peer counts as late after twice this delay.</summary>
@@ -92,7 +93,7 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
     public void Repeat(VoteSet members, Prepare prepare)
     {
         var isInBurst = _running.TryGetValue(prepare.Object, out var run) && _running.Count > MinLimit
-            && run.Number <= _admitted - MinLimit;
+            && run.Number <= _lastRunNumber - MinLimit;
         foreach (var member in members)
         {
             if (isInBurst && _answered[member] < run.Number)
@@ -113,14 +114,14 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
         if (_running.Remove(owner.Key, out var run))
         {
             _withheld.Remove(run.Number);
-            Adjust(run, isWon);
+            AdjustLimit(run, isWon);
             ResumeDeferred();
         }
     }
 
-    private void Admit(ObjectKey key) => _running[key] = new Run(++_admitted, router.Now, _running.Count + 1);
+    private void Admit(ObjectKey key) => _running[key] = new Run(++_lastRunNumber, router.Now, _running.Count + 1);
 
-    private void Adjust(Run run, bool isWon)
+    private void AdjustLimit(Run run, bool isWon)
     {
         if (run.Number <= _reducedAfter)
         {
@@ -134,7 +135,7 @@ internal sealed class Phase1Window(RouterContext router, OwnerPool owners, KeyVo
         {
             // One object may be slow for a reason of its own, so a single reduction is bounded.
             var fitting = Math.Max((int)(load * (allowed / duration)), _running.Count / 4);
-            (_limit, _reducedAfter) = (Math.Clamp(fitting, MinLimit, _limit), _admitted);
+            (_limit, _reducedAfter) = (Math.Clamp(fitting, MinLimit, _limit), _lastRunNumber);
         }
         else if (isWon && _deferred.Count > 0)
         {

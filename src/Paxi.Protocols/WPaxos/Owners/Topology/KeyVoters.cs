@@ -85,7 +85,7 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
 
     /// <summary>
     /// The replica that takes this one's objects when it stops: the next live one of its zone, or else one of the
-    /// nearest zone. A single heir keeps the objects of transactions together. Null if all others are gone.
+    /// nearest zone. Choosing only one keeps the objects of transactions together. Null if all others are gone.
     /// </summary>
     public ReplicaId? Successor => Quorums.Members
         .Where(member => member != self && !IsGone(member))
@@ -124,8 +124,8 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     }
 
     /// <summary>
-    /// The first replica of the zone that can take objects; null if there is none. A single heir keeps the objects of
-    /// transactions together.
+    /// The first replica of the zone that can take objects; null if there is none. Choosing only one keeps the objects
+    /// of transactions together.
     /// </summary>
     public ReplicaId? HeirIn(ushort zone)
     {

@@ -35,8 +35,8 @@ internal sealed class Neighbours
         var quorums = keys.Groups[0].Quorums;
         (_self, _quorums, _maxRoundTrip) = (self, quorums, longest);
         ushort[] zones = [.. quorums.Members.Select(static member => member.Zone).Distinct()];
-        var home = Math.Max(0, Array.IndexOf(zones, self.Zone));
-        _zones = [.. zones[home..], .. zones[..home]];
+        var ownZoneIndex = Math.Max(0, Array.IndexOf(zones, self.Zone));
+        _zones = [.. zones[ownZoneIndex..], .. zones[..ownZoneIndex]];
         _roundTrips = new double[_zones.Length];
         _estimates = new long[_zones.Length];
         Array.Fill(_roundTrips, double.MaxValue);
@@ -86,11 +86,11 @@ internal sealed class Neighbours
 
     public void Suspect(ReplicaId peer, bool isSuspected)
     {
-        Suspected = Set(Suspected, peer, isSuspected);
+        Suspected = WithPeer(Suspected, peer, isSuspected);
         ChooseTargets();
     }
 
-    public void SetLate(ReplicaId peer, bool isLate) => Late = Set(Late, peer, isLate);
+    public void SetLate(ReplicaId peer, bool isLate) => Late = WithPeer(Late, peer, isLate);
 
     public void AddSlow(VoteSet members)
     {
@@ -185,9 +185,9 @@ internal sealed class Neighbours
     {
         const int MaxDoublings = 6;
         const int MaxRoundTrips = 8;
-        var (near, far) = ((1 << Math.Min(losses, MaxDoublings)) * unit,
+        var (byUnit, byRoundTrip) = ((1 << Math.Min(losses, MaxDoublings)) * unit,
             Math.Min(1 << Math.Min(losses, MaxDoublings), MaxRoundTrips) * roundTrip);
-        return near > far ? near : far;
+        return byUnit > byRoundTrip ? byUnit : byRoundTrip;
     }
 
     public void ChooseTargets()
@@ -196,7 +196,7 @@ internal sealed class Neighbours
         Array.ForEach(Groups, voters => voters.ChooseTargets(zones));
     }
 
-    private VoteSet Set(VoteSet set, ReplicaId peer, bool isIn)
+    private VoteSet WithPeer(VoteSet set, ReplicaId peer, bool isIn)
     {
         var member = _quorums.IndexOf(peer);
         if (member < 0 || peer == _self)

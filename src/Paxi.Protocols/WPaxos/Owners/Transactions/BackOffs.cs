@@ -3,7 +3,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>The failed attempts that wait for a retry, with at most one settlement for each tied object.</summary>
+/// <summary>
+/// Delays the retries of failed transaction attempts. These are clients' transactions, and settlements, which finish a
+/// transaction that has left an object locked (tied). Each such object has at most one settlement.
+/// </summary>
 internal sealed class BackOffs(RouterContext router)
 {
     private const int MaxDoublings = 5;
@@ -27,10 +30,10 @@ internal sealed class BackOffs(RouterContext router)
     public void Add(Transaction transaction)
     {
         _waiting.Add(transaction);
-        var meanwhile = RoundTrips * router.Neighbours.MaxRoundTrip;
+        var competitorTime = RoundTrips * router.Neighbours.MaxRoundTrip;
         var longest = Neighbours.MaxBackOff(
-            Math.Min(transaction.Failures + 1, MaxDoublings), router.Options.HeartbeatInterval, meanwhile);
-        EndAfter(transaction, meanwhile
+            Math.Min(transaction.Failures + 1, MaxDoublings), router.Options.HeartbeatInterval, competitorTime);
+        EndAfter(transaction, competitorTime
             + TimeSpan.FromTicks(TimeSpan.TicksPerMillisecond + router.Random.NextInt64(longest.Ticks)));
     }
 

@@ -10,7 +10,8 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Runs transactions over several objects as a two-phase commit, and settles (completes or abandons) those that were
-/// left unfinished. "Transactions" in WPaxosMessages.cs defines holds, primaries and ties, and has the safety argument.
+/// left unfinished. The first object, the primary, gets the commit record, and each other one a prepare record, called
+/// a hold. Either record locks (ties) its object. "Transactions" in WPaxosMessages.cs has the safety argument.
 /// <code>
 /// ClientTransaction   Reserving → Reading → PlacingHolds → Committing → Executing → Releasing → Closing
 ///                                 Reading → Closing                 if it is too large or spans placement rules
@@ -47,7 +48,7 @@ internal sealed class Coordinator(
     /// <summary>The election timeouts for which an attempt may make no progress, and a transaction may wait.</summary>
     private const int ProgressTimeouts = 3;
 
-    /// <summary>The <see cref="Epoch.Level"/> from which all replicas know shares with changes.</summary>
+    /// <summary>The <see cref="Epoch.Level"/> from which all replicas can execute groups of transactions.</summary>
     private const int GroupLevel = 6;
 
     private readonly TransactionQueue _queue = new();
@@ -80,7 +81,7 @@ internal sealed class Coordinator(
 
     public long Failed { get; private set; }
 
-    /// <summary>The log of a cluster without an ID has neither brief holds nor refusals.</summary>
+    /// <summary>The log of a cluster without an ID has no refusals and no <see cref="Share.IsBrief"/> holds.</summary>
     private bool HasClusterId => router.Replica.Epoch.Identity is not null;
 
     /// <summary>Returns false if the message is not about a transaction.</summary>
@@ -171,7 +172,7 @@ internal sealed class Coordinator(
         }
     }
 
-    private void Dismiss(TransactionRequest transaction)
+    private void RemoveWaiting(TransactionRequest transaction)
     {
         owners.Waiting -= transaction.Request.Batch.Count;
         _commands.Remove(transaction.Command);
@@ -220,18 +221,18 @@ internal sealed class Coordinator(
         var next = transaction.Reserved.Count + 1;
         var isDue = transaction is { MayTakeInParallel: true, ParallelObjects: null }
             or { SerialObjects: >= MaxSerialObjects };
-        var ofOthers = _parallelObjects - (transaction.ParallelObjects ?? 0);
-        if (!isDue || ofOthers + transaction.Objects.Length - next > MaxParallelObjects)
+        var usedByOthers = _parallelObjects - (transaction.ParallelObjects ?? 0);
+        if (!isDue || usedByOthers + transaction.Objects.Length - next > MaxParallelObjects)
         {
             return;
         }
 
-        ObjectKey[] foreign = [.. transaction.Objects.Skip(next).Where(key => !owners.Table[key].IsOwned)];
-        if (_routing.MayReserve(foreign))
+        ObjectKey[] unowned = [.. transaction.Objects.Skip(next).Where(key => !owners.Table[key].IsOwned)];
+        if (_routing.MayReserve(unowned))
         {
-            (transaction.ParallelObjects, transaction.SerialObjects) = (foreign.Length, 0);
-            _parallelObjects = ofOthers + foreign.Length;
-            Array.ForEach(foreign, owners.TakeOver);
+            (transaction.ParallelObjects, transaction.SerialObjects) = (unowned.Length, 0);
+            _parallelObjects = usedByOthers + unowned.Length;
+            Array.ForEach(unowned, owners.TakeOver);
         }
     }
 
@@ -699,7 +700,7 @@ internal sealed class Coordinator(
 
         if (transaction is ClientTransaction client)
         {
-            Array.ForEach(client.Requests, Dismiss);
+            Array.ForEach(client.Requests, RemoveWaiting);
         }
 
         foreach (var key in transaction.Objects)
@@ -725,7 +726,7 @@ internal sealed class Coordinator(
     {
         foreach (var expired in _queue.RemoveBefore(router.Now - (ProgressTimeouts * router.Options.ElectionTimeout)))
         {
-            Dismiss(expired);
+            RemoveWaiting(expired);
             router.Drop(expired.Request);
         }
 

@@ -2,7 +2,10 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Builds the shares (log records) of a group. Each has only the changes of its own object.</summary>
+/// <summary>
+/// Builds the log records (shares) of a group of transactions that commit together: a commit for the first object, and
+/// a prepare record (hold) for each other one. Each has only the changes of its own object.
+/// </summary>
 /// <param name="places">The next slot of each object, the primary first.</param>
 internal sealed class GroupShares(TransactionId id, Place[] places, GroupTried tried)
 {

@@ -4,8 +4,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Counts a transaction as a request for each of its objects. It runs at the owner of its first object, so the others
-/// move only together with that one. The next such transaction would otherwise take them back.
+/// Moves objects towards the clients of their transactions, by counting a transaction as a request for each of its
+/// objects. It runs at the owner of its first object, so the others move only together with that one. The next such
+/// transaction would otherwise take them back.
 /// </summary>
 internal sealed class TransactionMoves(
     ContendedObjects contended, OwnerTable table, Reservations reservations, ObjectMoves moves, HomeReturns returns)

@@ -3,8 +3,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The transactions that wait for the objects of running groups, in the order of their arrival. They reserve nothing
-/// while they wait. Those that share objects leave as one group, when all their objects are free.
+/// Combines transactions on the same objects into groups, each of which needs only one two-phase commit. Transactions
+/// wait here for the objects of running groups, in the order of their arrival, and reserve nothing meanwhile. Those
+/// that share objects leave as one group, when all their objects are free.
 /// </summary>
 /// <remarks>
 /// The first waiting transaction is never overtaken by a new group, so each one begins after finitely many groups. A
@@ -41,15 +42,15 @@ internal sealed class TransactionQueue
         }
 
         _waiting.Add(request);
-        Want(request, 1);
+        AdjustWantedCounts(request, 1);
         return true;
     }
 
-    /// <summary>Takes back the transactions of a group that was not executed. They keep their places.</summary>
+    /// <summary>Takes back the transactions of a group that was not executed. They keep their positions.</summary>
     public void Return(TransactionRequest[] requests)
     {
         _waiting = requests is [] ? _waiting : [.. requests.Concat(_waiting).OrderBy(static one => one.Since)];
-        Array.ForEach(requests, request => Want(request, 1));
+        Array.ForEach(requests, request => AdjustWantedCounts(request, 1));
         HasChanged |= requests.Length > 0;
     }
 
@@ -57,7 +58,7 @@ internal sealed class TransactionQueue
     {
         var removed = _waiting.FindAll(request => request.Since < arrival);
         HasChanged |= _waiting.RemoveAll(request => request.Since < arrival) > 0;
-        removed.ForEach(request => Want(request, -1));
+        removed.ForEach(request => AdjustWantedCounts(request, -1));
         return removed;
     }
 
@@ -78,7 +79,7 @@ internal sealed class TransactionQueue
         var groups = new List<Group>();
         var groupOf = new Dictionary<ObjectKey, Group>();
         var awaited = new HashSet<ObjectKey>();
-        var left = new List<TransactionRequest>();
+        var stillWaiting = new List<TransactionRequest>();
         foreach (var request in _waiting)
         {
             var added = Array.FindAll(request.Objects, key => !groupOf.ContainsKey(key));
@@ -86,7 +87,7 @@ internal sealed class TransactionQueue
             if (Array.Exists(added, key => _users.ContainsKey(key) || awaited.Contains(key)) || !Fits(joined, added))
             {
                 awaited.UnionWith(request.Objects);
-                left.Add(request);
+                stillWaiting.Add(request);
                 continue;
             }
 
@@ -103,10 +104,10 @@ internal sealed class TransactionQueue
             }
 
             joined[0].Add([request], added, groupOf);
-            Want(request, -1);
+            AdjustWantedCounts(request, -1);
         }
 
-        (_waiting, HasChanged) = (left, false);
+        (_waiting, HasChanged) = (stillWaiting, false);
         return groups.ConvertAll(static group => group.Requests.ToArray());
     }
 
@@ -115,7 +116,7 @@ internal sealed class TransactionQueue
             && joined.Sum(static group => group.Objects.Count) + added.Length <= MaxObjects
             && joined.Sum(static group => group.NameBytes) + added.Sum(static key => key.Length) <= MaxNameBytes);
 
-    private void Want(TransactionRequest request, int change)
+    private void AdjustWantedCounts(TransactionRequest request, int change)
     {
         foreach (var key in request.Objects)
         {

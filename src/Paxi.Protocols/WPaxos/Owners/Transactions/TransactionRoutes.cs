@@ -4,7 +4,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Decides where a transaction runs, and whether this replica may take its objects.</summary>
+/// <summary>
+/// Decides where a transaction runs, and whether this replica may take its objects. A claimant is a replica that has
+/// asked for all transactions on a contended object (ContendedObjects.cs).
+/// </summary>
 internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, Routes routes, TransactionMoves moves)
 {
     /// <summary>

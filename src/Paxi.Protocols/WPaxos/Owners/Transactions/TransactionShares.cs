@@ -4,7 +4,10 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Builds a refusal, and the shares (log records) of a transaction below feature level 6.</summary>
+/// <summary>
+/// Builds the log records (shares) of one transaction below feature level 6: a commit for the first object, and a
+/// prepare record (hold) for each other one. At every level, it builds the record that refuses a transaction.
+/// </summary>
 /// <param name="places">The next slot of each object, the primary first.</param>
 /// <param name="known">The states of the objects, as the learner reported them.</param>
 internal sealed class TransactionShares(TransactionId id, Batch command, Place[] places, StatesKnown known)
