@@ -8,7 +8,9 @@ namespace Paxi.Actors.Administration;
 /// <summary>Encodes the messages of administration: one byte, and then JSON. Unknown properties are ignored.</summary>
 internal static class AdminJson
 {
-    /// <summary>The command of da70e9b6 refuses an epoch of a higher level.</summary>
+    /// <summary>
+    /// The <c>paxi</c> command of the previous release (da70e9b6) refuses a higher <see cref="Epoch.Level"/>.
+    /// </summary>
     private const int MaxSentLevel = 6;
 
     private static readonly JsonSerializerOptions s_options = new()

@@ -14,12 +14,12 @@ internal static class KeyListing
     /// <summary>Limits the process to one page of keys in memory at a time.</summary>
     public static readonly SemaphoreSlim Turn = new(1);
 
-    /// <summary>The epoch number and cluster ID. Only the command of da70e9b6 reads them.</summary>
+    /// <summary>The epoch number and cluster ID. Only the previous release (da70e9b6) reads them.</summary>
     public static string EpochOf(Epoch epoch) => $"{epoch.Number} {epoch.Identity}".TrimEnd();
 
     /// <summary>
-    /// Identifies the quorums. A backup may combine key lists that agree on this. A sweep does not change it,
-    /// because it keeps the quorums and erases only keys without a value.
+    /// Identifies the quorums. A backup may combine key lists that agree on this. A sweep (the erasure of deleted keys)
+    /// does not change it, because it keeps the quorums and erases only keys without a value.
     /// </summary>
     public static string QuorumsOf(Epoch epoch) => $"{epoch.QuorumsNumber} {epoch.Identity}".TrimEnd();
 

@@ -3,8 +3,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Backups;
 
 /// <summary>
-/// The steps of a <see cref="TransactionalBackup"/>. Every round asks all participants, so that their records do not
-/// accumulate.
+/// One attempt of a <see cref="TransactionalBackup"/>, as a sequence of rounds of requests. README.md in this folder
+/// describes the steps. The participants are the replicas that take part, and the cut is the instant that the backup
+/// shows. Every round asks all participants, so that their records of transactions do not accumulate.
 /// </summary>
 /// <param name="suspects">The replicas that have failed in earlier attempts. This attempt updates the set.</param>
 /// <param name="maxBytes">The memory that the contents may take.</param>
@@ -42,7 +43,9 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
             yield return round;
         }
 
-        foreach (var round in CutMargin is { } margin ? CopyAtCut(margin) : Run(Wait(), Copy(), Wait(), FetchRecords()))
+        foreach (var round in CutMargin is { } margin
+            ? CopyAtCut(margin)
+            : RunSteps(AwaitVotes(), Copy(), AwaitVotes(), FetchRecords()))
         {
             yield return round;
         }
@@ -56,21 +59,21 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
     }
 
     /// <summary>Takes the answers of each round, and ends at the first failure.</summary>
-    private IEnumerable<BackupRound> Run(params IEnumerable<BackupRound>[] steps)
+    private IEnumerable<BackupRound> RunSteps(params IEnumerable<BackupRound>[] steps)
     {
         foreach (var round in steps.SelectMany(static step => step).TakeWhile(_ => Failure is null))
         {
             yield return round;
             foreach (var (participant, call) in _participants.Zip(round.Calls))
             {
-                Take(participant, call);
+                ApplyAnswer(participant, call);
             }
         }
     }
 
     private IEnumerable<BackupRound> CopyAtCut(int margin)
     {
-        foreach (var round in Run(Wait()))
+        foreach (var round in RunSteps(AwaitVotes()))
         {
             yield return round;
         }
@@ -80,7 +83,7 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
             yield break;
         }
 
-        foreach (var round in Run(Cut(margin), Wait(), Copy(), FetchRecords()))
+        foreach (var round in RunSteps(Cut(margin), AwaitVotes(), Copy(), FetchRecords()))
         {
             yield return round;
         }
@@ -92,7 +95,10 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
         }
     }
 
-    /// <summary>Positions are comparable only between replicas that have recorded the same sweeps.</summary>
+    /// <summary>
+    /// Selects the replicas in the newest epoch. Log positions are comparable only between replicas that have recorded
+    /// the same sweeps (erasures of deleted keys), and each sweep begins an epoch.
+    /// </summary>
     private IEnumerable<BackupRound> ChooseParticipants(BackupCall[] starts)
     {
         // A healthy replica seems to lag if it has answered just before a sweep.
@@ -131,7 +137,7 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
         }
     }
 
-    private IEnumerable<BackupRound> Wait()
+    private IEnumerable<BackupRound> AwaitVotes()
     {
         BackupWait[] waits = [.. _participants.Select(static participant => new BackupWait(participant.Id, []))];
         yield return Round(_ => Request(BackupStep.Mark) with { Waits = waits });
@@ -247,7 +253,7 @@ internal sealed class BackupAttempt(long id, BackupContents contents, HashSet<Re
         }
     }
 
-    private void Take(Participant participant, BackupCall call)
+    private void ApplyAnswer(Participant participant, BackupCall call)
     {
         if (call.Answer is not { } answer)
         {

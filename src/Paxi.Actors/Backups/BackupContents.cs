@@ -3,7 +3,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Backups;
 
-/// <summary>Merges the images and the records of all participants into the keys of a backup.</summary>
+/// <summary>
+/// Merges what the replicas send into the keys of a backup. An image is a key's state at a position in its log. A
+/// record is an image that a replica has saved while the backup ran. README.md in this folder has the details.
+/// </summary>
 internal sealed class BackupContents : IDisposable
 {
     // These allow for the growth of the tables, and for the indexes that complete the transactions.

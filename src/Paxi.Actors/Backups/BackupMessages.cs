@@ -8,7 +8,7 @@ internal enum BackupStep
     /// <summary>Begins to record transactions.</summary>
     Start = 1,
 
-    /// <summary>Notes the votes and holds that the replica has now, and begins to wait for them.</summary>
+    /// <summary>Notes the replica's votes and the keys that transactions hold, and begins to wait for them.</summary>
     Mark = 2,
 
     /// <summary>Requests only what every answer has.</summary>

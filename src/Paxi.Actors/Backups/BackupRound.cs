@@ -4,7 +4,7 @@ namespace Paxi.Actors.Backups;
 /// <param name="IsFinal">Whether another attempt would be in vain.</param>
 internal sealed record BackupFailure(string Reason, bool IsFinal = false)
 {
-    /// <summary>Whether an attempt without a cut might have succeeded.</summary>
+    /// <summary>Whether an attempt without a cut (a common instant for all keys) might have succeeded.</summary>
     public bool ConcernsCut { get; init; }
 }
 

@@ -16,11 +16,14 @@ internal enum RecordingPhase
     Copying,
 }
 
-/// <summary>What a replica remembers for one attempt of a backup.</summary>
+/// <summary>
+/// What a replica records during one attempt of a backup, so that the backup is consistent although writes continue.
+/// The cut is the instant that the backup shows. README.md in this folder defines the other terms.
+/// </summary>
 internal sealed class Recording(long maxBytes)
 {
     /// <summary>The memory that a record or a name takes in addition to its bytes.</summary>
-    private const int Overhead = 64;
+    private const int OverheadBytes = 64;
 
     private readonly Queue<byte[]> _unreceived = new();
     private readonly OrderedDictionary<ObjectKey, long> _erasedIn = [];
@@ -65,7 +68,7 @@ internal sealed class Recording(long maxBytes)
 
     public void Add(KeyImage record)
     {
-        var writer = new WireWriter(Overhead + record.Key.Length + record.Value.Length);
+        var writer = new WireWriter(OverheadBytes + record.Key.Length + record.Value.Length);
         record.Write(writer);
         if (TryReserve(writer.Length))
         {
@@ -92,7 +95,7 @@ internal sealed class Recording(long maxBytes)
     {
         while (Recorded - _unreceived.Count < received && _unreceived.TryDequeue(out var dropped))
         {
-            _bytes -= dropped.Length + Overhead;
+            _bytes -= dropped.Length + OverheadBytes;
         }
 
         var writer = new WireWriter();
@@ -115,7 +118,7 @@ internal sealed class Recording(long maxBytes)
 
     private bool TryReserve(int bytes)
     {
-        _bytes += bytes + Overhead;
+        _bytes += bytes + OverheadBytes;
         if (_bytes > maxBytes)
         {
             Fail("concurrent changes have filled its memory for the backup");

@@ -1,9 +1,10 @@
 namespace Paxi.Actors.Backups;
 
 /// <summary>
-/// Takes a backup of one instant, or else one of whole transactions, as README.md in this folder describes. It has no
-/// network and no clock, so the command and the simulator run the same code: the caller completes each round before it
-/// asks for the next.
+/// Backs up a protocol in which each key has its own log. The backup shows one instant (a cut). If that fails, it at
+/// least contains each transaction completely or not at all. README.md in this folder describes the steps. The class
+/// has no network and no clock, so the command and the simulator run the same code: the caller completes each round
+/// before it asks for the next.
 /// </summary>
 /// <param name="replicas">The first one that takes part sends the values.</param>
 internal sealed class TransactionalBackup(IReadOnlyList<ReplicaId> replicas, Random random) : IDisposable
@@ -14,7 +15,7 @@ internal sealed class TransactionalBackup(IReadOnlyList<ReplicaId> replicas, Ran
     /// <summary>These attempts are counted separately, so that they leave enough for a backup without a cut.</summary>
     private const int MaxCuts = 5;
 
-    /// <summary>It doubles after each failed cut.</summary>
+    /// <summary>The first <see cref="BackupRequest.MarginMilliseconds"/>. It doubles after each failed cut.</summary>
     private const int FirstMarginMilliseconds = 50;
 
     private static readonly TimeSpan s_backoff = TimeSpan.FromMilliseconds(600);

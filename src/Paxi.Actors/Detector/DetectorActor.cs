@@ -31,14 +31,14 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
     private readonly ReplicaContext _context;
     private readonly DetectorOptions _options;
     private readonly Random _random;
-    private readonly int _index;
+    private readonly int _ownIndex;
     private DetectorState _state = new Idle();
 
     /// <summary>The other replica's ballot that was last reported as heard; zero once it is suspected.</summary>
-    private Ballot _leader;
+    private Ballot _leaderBallot;
 
     /// <summary>When a heartbeat of another replica was last acknowledged; null if none ever was.</summary>
-    private TimeSpan? _heard;
+    private TimeSpan? _heardAt;
 
     /// <summary>The sender of the last heartbeat; null once it is known to lead no more.</summary>
     private ReplicaId? _heardFrom;
@@ -54,7 +54,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
     private TimeSpan _roundTrip;
 
     /// <summary>The number of consecutive elections that were lost. It determines the back-off.</summary>
-    private int _lost;
+    private int _lostElections;
     private long _elections;
     private bool _isEligible = true;
     private long _refused;
@@ -64,7 +64,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         _context = context;
         _options = options;
         _random = context.Random(KernelRoles.Detector);
-        _index = context.Quorums.IndexOf(context.Self);
+        _ownIndex = context.Quorums.IndexOf(context.Self);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -78,9 +78,9 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
                 && Now - since < _options.ElectionTimeout + allowance));
 
     /// <summary>When the leader last sent a heartbeat, or other data that delays the next heartbeat.</summary>
-    private TimeSpan? AliveAt => _heard is { } heard && _heardFrom is { } leader
+    private TimeSpan? AliveAt => _heardAt is { } heard && _heardFrom is { } leader
         ? _context.Saturation.InboundTimeoutStart(heard, leader)
-        : _heard;
+        : _heardAt;
 
     public static Props Props(ReplicaContext context, DetectorOptions options) =>
         Akka.Actor.Props.Create(() => new DetectorActor(context, options));
@@ -114,7 +114,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
             case WatchTimeout:
                 OnTimeout();
                 break;
-            case HeartbeatLate when AliveAt > _heard && Now - AliveAt < _options.ElectionTimeout:
+            case HeartbeatLate when AliveAt > _heardAt && Now - AliveAt < _options.ElectionTimeout:
                 Timers.StartSingleTimer(HeartbeatLate.Instance, HeartbeatLate.Instance, _options.HeartbeatInterval);
                 break;
             case HeartbeatLate:
@@ -130,7 +130,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Watch when _index < 0:
+            case Watch when _ownIndex < 0:
                 // A replica that is not a voter never campaigns.
                 break;
             case Watch { WasLeading: true }:
@@ -138,7 +138,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
                 break;
             case Watch watch:
                 // The members campaign one after another, so the first election normally has one candidate.
-                var turn = _options.ExtraElectionDelay + (_options.Place ?? _index) * _options.HeartbeatInterval;
+                var turn = _options.ExtraElectionDelay + (_options.Place ?? _ownIndex) * _options.HeartbeatInterval;
                 var timeout = watch.IsNew ? turn + RandomBelow(_options.HeartbeatInterval / 2) : RandomTimeout();
                 Become(new Watching(), timeout);
                 break;
@@ -147,7 +147,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
                 break;
             case StandDown down:
                 _yieldedAt = down.Lost ? _yieldedAt : Now;
-                Follow(down.Lost);
+                BecomeFollower(down.Lost);
                 break;
             case GiveWay when _state is Watching:
                 _yieldedAt = Now;
@@ -180,10 +180,10 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Follow(bool lost)
+    private void BecomeFollower(bool lost)
     {
-        _lost = lost ? Math.Min(_lost + 1, 30) : 0;
-        var factor = Math.Min(1 << Math.Min(_lost, MaxBackOff), MaxBackOff);
+        _lostElections = lost ? Math.Min(_lostElections + 1, 30) : 0;
+        var factor = Math.Min(1 << Math.Min(_lostElections, MaxBackOff), MaxBackOff);
         Become(new Watching(), lost ? RandomBelow(factor * _options.ElectionTimeout) : RandomTimeout());
     }
 
@@ -201,19 +201,19 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         }
 
         _context.Links.Send(acknowledge.From, new HeartbeatAck(_context.Self, acknowledge.Ballot, acknowledge.Number));
-        if (_state is Leading { } beating && beating.Ballot > acknowledge.Ballot)
+        if (_state is Leading { } leading && leading.Ballot > acknowledge.Ballot)
         {
             return;
         }
 
-        (_heard, _heardFrom, _yieldedAt) = (Now, acknowledge.From, null);
+        (_heardAt, _heardFrom, _yieldedAt) = (Now, acknowledge.From, null);
         Timers.StartSingleTimer(
             HeartbeatLate.Instance, HeartbeatLate.Instance, HeartbeatsMissed * _options.HeartbeatInterval);
-        if (acknowledge.Ballot != _leader)
+        if (acknowledge.Ballot != _leaderBallot)
         {
-            _leader = acknowledge.Ballot;
-            _lost = 0;
-            _context.Role(_options.Listener).Tell(new LeaderHeard(_leader), Self);
+            _leaderBallot = acknowledge.Ballot;
+            _lostElections = 0;
+            _context.Role(_options.Listener).Tell(new LeaderHeard(_leaderBallot), Self);
         }
 
         if (_state is Watching { HasYielded: true } or Watching { Agreed.IsEmpty: false })
@@ -243,7 +243,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
             return;
         }
 
-        watching.BeginPoll(_index);
+        watching.BeginPoll(_ownIndex);
         Timers.StartSingleTimer(
             Timer, WatchTimeout.Instance, _options.HeartbeatInterval + RandomBelow(_options.HeartbeatInterval));
         _context.Links.Broadcast(new Poll(_context.Self, _polls.Add(Now)));
@@ -271,10 +271,10 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
     /// </summary>
     private void Suspect()
     {
-        if (!_leader.IsZero)
+        if (!_leaderBallot.IsZero)
         {
-            _context.Role(_options.Listener).Tell(new LeaderSuspected(_leader), Self);
-            _leader = Ballot.Zero;
+            _context.Role(_options.Listener).Tell(new LeaderSuspected(_leaderBallot), Self);
+            _leaderBallot = Ballot.Zero;
         }
     }
 
@@ -308,12 +308,12 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         {
             _refused++;
         }
-        else if (_state is Watching { Agreed.IsEmpty: false } watching && member != _index
+        else if (_state is Watching { Agreed.IsEmpty: false } watching && member != _ownIndex
             && _polls.TryFind(answer.Round, out var sent) && Now - sent <= _options.LongestRoundTrip)
         {
             // An answer to an earlier poll counts too, because on a slow link no other arrives in time.
             watching.Count(member, answer.Agrees);
-            _roundTrip = InIntervals(Now - sent);
+            _roundTrip = RoundToHeartbeats(Now - sent);
             CampaignIfAgreed(watching);
         }
     }
@@ -332,23 +332,23 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
 
     private void SendHeartbeat(Ballot ballot)
     {
-        if (_state is not Leading beating || beating.Ballot != ballot)
+        if (_state is not Leading leading || leading.Ballot != ballot)
         {
-            _lost = 0;
-            _leader = Ballot.Zero;
-            beating = new Leading(ballot, Now, _context.Members.Length);
-            Become(beating, null);
+            _lostElections = 0;
+            _leaderBallot = Ballot.Zero;
+            leading = new Leading(ballot, Now, _context.Members.Length);
+            Become(leading, null);
         }
 
         var now = Now;
-        var number = beating.AddHeartbeat(now);
+        var number = leading.AddHeartbeat(now);
         _context.Role(_options.Responder).Tell(new HeartbeatHeard(_context.Self, ballot, number), Self);
         _context.Links.Broadcast(new Heartbeat(_context.Self, ballot, number));
-        ReportContact(beating, now);
+        ReportContact(leading, now);
 
         // An acceptor may have to store a new ballot before it acknowledges the first heartbeat.
-        if (!_context.Quorums.IsPhase2Quorum(beating.AliveSince(now - _options.ContactTimeout - _roundTrip, _context))
-            && now - beating.BeganAt > _options.ContactTimeout + _context.DiskAllowance(_options.ElectionTimeout))
+        if (!_context.Quorums.IsPhase2Quorum(leading.AliveSince(now - _options.ContactTimeout - _roundTrip, _context))
+            && now - leading.BeganAt > _options.ContactTimeout + _context.DiskAllowance(_options.ElectionTimeout))
         {
             _context.Role(_options.Listener).Tell(new ContactLost(ballot), Self);
         }
@@ -363,22 +363,22 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (_state is not Leading beating || beating.Ballot != ballot || !beating.TryAcknowledge(member, number, Now))
+        if (_state is not Leading leading || leading.Ballot != ballot || !leading.TryAcknowledge(member, number, Now))
         {
             return;
         }
 
-        var time = beating.QuorumTime(_context.Quorums);
-        var isLater = time > beating.ConfirmedAt;
+        var time = leading.QuorumTime(_context.Quorums);
+        var isLater = time > leading.ConfirmedAt;
         if (isLater)
         {
-            beating.ConfirmedAt = time;
-            _roundTrip = InIntervals(Now - time);
+            leading.ConfirmedAt = time;
+            _roundTrip = RoundToHeartbeats(Now - time);
         }
 
-        if (!beating.Contact.Contains(member) || beating.RoundTrip != _roundTrip)
+        if (!leading.Contact.Contains(member) || leading.RoundTrip != _roundTrip)
         {
-            ReportContact(beating, Now);
+            ReportContact(leading, Now);
         }
 
         if (_options.LeaseHolder is { } holder && isLater)
@@ -387,14 +387,14 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void ReportContact(Leading beating, TimeSpan now)
+    private void ReportContact(Leading leading, TimeSpan now)
     {
-        var contact = beating.HeardSince(now - _options.ElectionTimeout - _roundTrip, _context);
-        if (contact != beating.Contact || _roundTrip != beating.RoundTrip)
+        var contact = leading.HeardSince(now - _options.ElectionTimeout - _roundTrip, _context);
+        if (contact != leading.Contact || _roundTrip != leading.RoundTrip)
         {
-            (beating.Contact, beating.RoundTrip) = (contact, _roundTrip);
+            (leading.Contact, leading.RoundTrip) = (contact, _roundTrip);
             _context.Role(_options.Listener)
-                .Tell(new ContactChanged(beating.Ballot, contact) { RoundTrip = _roundTrip }, Self);
+                .Tell(new ContactChanged(leading.Ballot, contact) { RoundTrip = _roundTrip }, Self);
         }
     }
 
@@ -402,7 +402,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
     /// Rounds a round trip down to heartbeat intervals. The result is capped, because answers that waited during a
     /// pause say nothing about the link.
     /// </summary>
-    private TimeSpan InIntervals(TimeSpan time) =>
+    private TimeSpan RoundToHeartbeats(TimeSpan time) =>
         Math.Min(time.Ticks, _options.LongestRoundTrip.Ticks) / _options.HeartbeatInterval.Ticks
         * _options.HeartbeatInterval;
 
@@ -414,7 +414,7 @@ internal sealed class DetectorActor : UntypedActor, IWithTimers
     private RoleStatus Status() => new(KernelRoles.Detector,
     [
         new("state", _state.Name),
-        new("leader", _leader.IsZero ? "none" : _leader.ToString()),
+        new("leader", _leaderBallot.IsZero ? "none" : _leaderBallot.ToString()),
         new("elections", _elections.ToString(CultureInfo.InvariantCulture)),
         new("refused", _refused.ToString(CultureInfo.InvariantCulture)),
     ]);

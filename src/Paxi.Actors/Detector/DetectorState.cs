@@ -18,7 +18,7 @@ internal abstract class DetectorState
     /// <summary>The replica follows a leader, or misses one and polls the others (the pre-vote).</summary>
     public sealed class Watching : DetectorState
     {
-        private VoteSet _agreedBefore;
+        private VoteSet _agreedInPreviousPoll;
 
         public override string Name => Agreed.IsEmpty ? "watching" : "polling";
 
@@ -29,11 +29,11 @@ internal abstract class DetectorState
         /// The members that have missed the leader since the previous poll began. On a slow link, the next poll begins
         /// before the answers arrive.
         /// </summary>
-        public VoteSet AgreedRecently => Agreed.Union(_agreedBefore);
+        public VoteSet AgreedRecently => Agreed.Union(_agreedInPreviousPoll);
 
-        public void BeginPoll(int self) => (_agreedBefore, Agreed) = (Agreed, VoteSet.Empty.With(self));
+        public void BeginPoll(int self) => (_agreedInPreviousPoll, Agreed) = (Agreed, VoteSet.Empty.With(self));
 
-        public void EndPoll() => (_agreedBefore, Agreed) = (VoteSet.Empty, VoteSet.Empty);
+        public void EndPoll() => (_agreedInPreviousPoll, Agreed) = (VoteSet.Empty, VoteSet.Empty);
 
         public void Count(int member, bool agrees)
         {
@@ -43,7 +43,7 @@ internal abstract class DetectorState
             }
             else
             {
-                (_agreedBefore, Agreed) = (_agreedBefore.Without(member), Agreed.Without(member));
+                (_agreedInPreviousPoll, Agreed) = (_agreedInPreviousPoll.Without(member), Agreed.Without(member));
             }
         }
 
@@ -62,9 +62,9 @@ internal abstract class DetectorState
     {
         /// <summary>On a saturated link, an acknowledgement may be hundreds of heartbeats late.</summary>
         private readonly SentTimes _sent = new(remembered: 512);
-        private readonly TimeSpan[] _acknowledged = CreateTimes(members, since);
+        private readonly TimeSpan[] _acknowledgedSentAt = CreateTimes(members, since);
 
-        /// <summary>When the acknowledgements in <see cref="_acknowledged"/> arrived.</summary>
+        /// <summary>When the acknowledgements in <see cref="_acknowledgedSentAt"/> arrived.</summary>
         private readonly TimeSpan[] _answeredAt = CreateTimes(members, since);
         private VoteSet _answering;
 
@@ -99,9 +99,9 @@ internal abstract class DetectorState
             }
 
             _answering = _answering.With(member);
-            if (time > _acknowledged[member])
+            if (time > _acknowledgedSentAt[member])
             {
-                (_acknowledged[member], _answeredAt[member]) = (time, now);
+                (_acknowledgedSentAt[member], _answeredAt[member]) = (time, now);
             }
 
             return true;
@@ -109,7 +109,7 @@ internal abstract class DetectorState
 
         /// <summary>The members that have acknowledged a heartbeat that was sent at this time or later.</summary>
         public VoteSet HeardSince(TimeSpan time, ReplicaContext context) =>
-            SinceOrSaturated(_acknowledged, time, context).Intersect(_answering);
+            SinceOrSaturated(_acknowledgedSentAt, time, context).Intersect(_answering);
 
         /// <summary>
         /// The members from which a new acknowledgement has arrived since this time, or whose link was saturated since
@@ -122,10 +122,10 @@ internal abstract class DetectorState
         public TimeSpan QuorumTime(QuorumSystem quorums)
         {
             var found = BeganAt;
-            foreach (var time in _acknowledged)
+            foreach (var time in _acknowledgedSentAt)
             {
                 // Every member's time is a candidate; at most 64 of them, ten times a second.
-                if (time > found && quorums.IsPhase2Quorum(Since(time)))
+                if (time > found && quorums.IsPhase2Quorum(AcknowledgedSince(time)))
                 {
                     found = time;
                 }
@@ -134,12 +134,12 @@ internal abstract class DetectorState
             return found;
         }
 
-        private VoteSet Since(TimeSpan time)
+        private VoteSet AcknowledgedSince(TimeSpan time)
         {
             var set = VoteSet.Empty;
-            for (var member = 0; member < _acknowledged.Length; member++)
+            for (var member = 0; member < _acknowledgedSentAt.Length; member++)
             {
-                if (_acknowledged[member] >= time)
+                if (_acknowledgedSentAt[member] >= time)
                 {
                     set = set.With(member);
                 }

@@ -37,13 +37,13 @@ internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, Pee
     /// journals. If more than half were restored together, they are an <see cref="OpposingMajority"/> instead.
     /// </summary>
     public bool MayRejectOldCopies(IReadOnlyCollection<ReplicaId> voters) =>
-        2 * voters.Count(voter => voter == self || Of(voter)?.ConfirmsHistory(now) == true) >= voters.Count;
+        2 * voters.Count(voter => voter == self || HistoryOf(voter)?.ConfirmsHistory(now) == true) >= voters.Count;
 
     /// <summary>The present voters with another history, if they are a majority; otherwise empty.</summary>
     /// <param name="log">The log whose hashes count in addition to the journals; null for none.</param>
     public ReplicaId[] OpposingMajority(IReadOnlyCollection<ReplicaId> voters, HashedLog? log)
     {
-        ReplicaId[] against = [.. voters.Where(voter => Of(voter) is { } peer && peer.IsPresent(now)
+        ReplicaId[] against = [.. voters.Where(voter => HistoryOf(voter) is { } peer && peer.IsPresent(now)
             && (peer.IsOldCopy || DiffersAt(voter, log) is not null))];
         return 2 * against.Length > voters.Count ? against : [];
     }
@@ -53,7 +53,7 @@ internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, Pee
     public ReplicaId? OpenJournalDispute(IReadOnlyCollection<ReplicaId> voters, bool rejectsOldCopies)
     {
         var disputed = voters
-            .Where(voter => Of(voter) is { } peer && (peer.IsWitness || (peer.IsOldCopy && !rejectsOldCopies)))
+            .Where(voter => HistoryOf(voter) is { } peer && (peer.IsWitness || (peer.IsOldCopy && !rejectsOldCopies)))
             .ToList();
         return disputed.Count == 0 || HasMajority(voters, static peer => peer.SharesHistory) ? null : disputed[0];
     }
@@ -71,9 +71,10 @@ internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, Pee
 
     /// <summary>Counts this replica and its supporters. Silent ones count, because the result stops nobody.</summary>
     private bool HasMajority(IReadOnlyCollection<ReplicaId> voters, Func<PeerHistory, bool> supports) =>
-        2 * voters.Count(voter => voter == self || (Of(voter) is { } peer && supports(peer))) > voters.Count;
+        2 * voters.Count(voter => voter == self || (HistoryOf(voter) is { } peer && supports(peer))) > voters.Count;
 
-    private PeerHistory? Of(ReplicaId voter) => peers.GetValueOrDefault(voter);
+    private PeerHistory? HistoryOf(ReplicaId voter) => peers.GetValueOrDefault(voter);
 
-    private long? DiffersAt(ReplicaId voter, HashedLog? log) => log is null ? null : Of(voter)?.Find(log)?.DiffersAt;
+    private long? DiffersAt(ReplicaId voter, HashedLog? log) =>
+        log is null ? null : HistoryOf(voter)?.Find(log)?.DiffersAt;
 }

@@ -2,7 +2,10 @@ using Akka.Event;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Starts the roles in a stored epoch, and reports to the peers that it has begun and is synced.</summary>
+/// <summary>
+/// Starts the roles in a stored epoch, and reports to the peers when it has begun, and when this replica is synced,
+/// which means that it has copied the state of the old voters (EpochMessages.cs).
+/// </summary>
 internal sealed class EpochActivator(
     IEpochHost host, EpochState state, EpochPeers peers, EpochHeartbeats heartbeats, RoleControl roles,
     ClusterIdConflicts conflicts, PendingRemoval removal, MembershipChanger changer, MissedSweeps missed)
@@ -24,19 +27,19 @@ internal sealed class EpochActivator(
             return false;
         }
 
-        var before = state.Durable;
+        var previous = state.Durable;
         state.MarkDurable();
 
         // A sweep (the erasure of deleted keys) is already logged by the replica that drives it.
-        var isSweep = epoch.Generation.SweptEpoch == epoch.Number && before?.Number == epoch.Number - 1;
+        var isSweep = epoch.Generation.SweptEpoch == epoch.Number && previous?.Number == epoch.Number - 1;
         host.Log.Log(isSweep ? LogLevel.DebugLevel : LogLevel.InfoLevel, $"{epoch} begins at {state.Self}");
-        if (before?.Level < epoch.Level && before.Identity is not null)
+        if (previous?.Level < epoch.Level && previous.Identity is not null)
         {
             host.Log.Warning("The upgrade is finished, so earlier releases can no longer run replica {0}.", state.Self);
         }
 
-        removal.Begin(before, epoch);
-        if (before?.Members.Contains(state.Self) == true && !epoch.Members.Contains(state.Self))
+        removal.Begin(previous, epoch);
+        if (previous?.Members.Contains(state.Self) == true && !epoch.Members.Contains(state.Self))
         {
             // A node exits when its roles start without a vote.
             removal.WhenConfirmed(() => StartRoles(epoch));
@@ -55,7 +58,7 @@ internal sealed class EpochActivator(
 
         changer.OnEpochDurable();
         heartbeats.Broadcast(withIdentity: true);
-        foreach (var removed in before?.Members.Except(epoch.Members).Where(other => other != state.Self) ?? [])
+        foreach (var removed in previous?.Members.Except(epoch.Members).Where(other => other != state.Self) ?? [])
         {
             heartbeats.Send(removed, withIdentity: false);
         }

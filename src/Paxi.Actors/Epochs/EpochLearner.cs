@@ -22,7 +22,7 @@ internal sealed class EpochLearner(
     /// <summary>Handles an epoch that a peer reports as decided.</summary>
     public void Learn(ReplicaId from, Epoch epoch)
     {
-        if (epoch.Number <= state.Number || !conflicts.CheckEpoch(from, epoch) || StopIfLost(epoch))
+        if (epoch.Number <= state.Number || !conflicts.CheckEpoch(from, epoch) || StopIfZoneIsLost(epoch))
         {
             return;
         }
@@ -46,7 +46,7 @@ internal sealed class EpochLearner(
     /// <summary>Handles the epoch that this replica's own proposal has decided.</summary>
     public void OnDecided(Epoch epoch)
     {
-        if (StopIfLost(epoch))
+        if (StopIfZoneIsLost(epoch))
         {
             return;
         }
@@ -70,7 +70,7 @@ internal sealed class EpochLearner(
     }
 
     /// <summary>A replica of a lost zone enters neither epoch of its removal. A rollback lets it continue.</summary>
-    private bool StopIfLost(Epoch epoch)
+    private bool StopIfZoneIsLost(Epoch epoch)
     {
         var self = state.Self;
         if (epoch.Generation.LostJournals.Ids.Contains(journal.Id))

@@ -10,7 +10,8 @@ internal sealed class EpochMaintenance(
 {
     /// <summary>
     /// An accepted epoch that must not stay undecided. A replica that has accepted one grants no leases to the replicas
-    /// that it drops. And a sweep could complete a forgotten change of the placement or the level days later.
+    /// that it drops. And a forgotten change of the placement or the format version could be completed days later, by
+    /// the proposal that ends a sweep (the erasure of deleted keys).
     /// </summary>
     private Epoch? Undecided =>
         options.HasInSyncSet || acceptor.Vote.Epoch?.Placement is not null

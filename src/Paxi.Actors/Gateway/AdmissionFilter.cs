@@ -7,9 +7,10 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// The gateway's admission filter. It admits or refuses individual commands, or holds them briefly until it can decide.
-/// A replica has one: <see cref="StoreAdmission"/> with the key-value store, otherwise
-/// <see cref="CommandAdmission"/>. If there is a quota, <see cref="QuotaAdmission"/> runs first.
+/// Keeps commands out of the log that the cluster cannot execute or store. It admits or refuses individual commands at
+/// the gateway, or holds them briefly until it can decide. A replica has one: <see cref="StoreAdmission"/> with the
+/// key-value store, otherwise <see cref="CommandAdmission"/>. If there is a quota, <see cref="QuotaAdmission"/> runs
+/// first.
 /// </summary>
 /// <param name="pass">Receives the admitted commands.</param>
 /// <param name="answer">Receives the refusals of a block (the commands of one request).</param>
@@ -134,23 +135,23 @@ internal abstract class AdmissionFilter(
 
         if (passed is not null)
         {
-            (next ?? pass)(Part(batch, in reader, passed, batch.Mode));
+            (next ?? pass)(BlockOf(batch, in reader, passed, batch.Mode));
         }
 
         if (local is not null)
         {
-            pass(Part(batch, in reader, local, ReadMode.Any));
+            pass(BlockOf(batch, in reader, local, ReadMode.Any));
         }
 
         if (waiting is not null)
         {
-            Hold(Part(batch, in reader, waiting, batch.Mode));
+            Hold(BlockOf(batch, in reader, waiting, batch.Mode));
         }
 
         return waiting is not null;
     }
 
-    private static IncomingBatch Part(
+    private static IncomingBatch BlockOf(
         IncomingBatch batch, in BatchReader block, List<(long, ReadOnlyMemory<byte>)> commands, ReadMode mode) =>
         new(BatchWriter.Block(block.Session, block.Lowest, commands), batch.Session, batch.Request, mode, batch.Origin,
             batch.Hops);

@@ -33,14 +33,15 @@ internal sealed record DiskNote(ReplicaId From, long RoomBytes) : IWireMessage, 
 }
 
 /// <summary>
-/// What one gateway knows about the voters' disks. A full disk limits writes only if a quorum needs its replica. Any
-/// other replica stops voting when its disk is full, and catches up later.
+/// Tracks the free space on the voters' disks, so that the gateway can refuse writes before a quorum runs out of it. A
+/// full disk limits writes only if a quorum needs its replica. Any other replica stops voting when its disk is full,
+/// and catches up later.
 /// </summary>
 /// <remarks>
 /// Every replica stores every key, so with placement rules, all writes are refused if the quorum of any rule lacks
-/// space. With fz = 0, every running zone needs a quorum with space. While a zone is down, no replica can then take
-/// over the keys of one that has stopped for lack of space. On a disk that is nearly full, or that clients can fill
-/// within seconds, some writes are refused while a compaction runs.
+/// space. With fz = 0 (no zone failure is tolerated), every running zone needs a quorum with space. While a zone is
+/// down, no replica can then take over the keys of one that has stopped for lack of space. On a disk that is nearly
+/// full, or that clients can fill within seconds, some writes are refused while a compaction runs.
 /// </remarks>
 internal sealed class ClusterDisks
 {
@@ -65,7 +66,7 @@ internal sealed class ClusterDisks
     private ReplicaId? _leader;
 
     /// <summary>The recent note of the leader, if that is another replica.</summary>
-    private Report? _ofLeader;
+    private Report? _leaderReport;
 
     public ClusterDisks(ReplicaContext context)
     {
@@ -73,7 +74,7 @@ internal sealed class ClusterDisks
         _reports = context.KeptFromLastEpoch<Dictionary<ReplicaId, Report>>(nameof(ClusterDisks)) ?? [];
         context.KeepForNextEpoch(nameof(ClusterDisks), _reports);
         _wasSending = HasNote;
-        Update(Measure());
+        Update(MeasureOwnDisk());
     }
 
     /// <summary>The replica whose disk sets <see cref="RoomBytes"/>.</summary>
@@ -108,7 +109,7 @@ internal sealed class ClusterDisks
         if (leader != _leader)
         {
             _leader = leader;
-            _ofLeader = null;
+            _leaderReport = null;
         }
     }
 
@@ -125,11 +126,11 @@ internal sealed class ClusterDisks
 
         if (note.From == _leader && !IsLeader)
         {
-            _ofLeader = new Report(note, WrittenBytes);
+            _leaderReport = new Report(note, WrittenBytes);
         }
 
         // The leader collects the votes, so the links of a follower do not show which disks are needed.
-        _limiting = _ofLeader is null ? FindLimiting() : _ofLeader.Limit;
+        _limiting = _leaderReport is null ? FindLimiting() : _leaderReport.Limit;
     }
 
     /// <summary>Called once in each <see cref="ClusterQuota.Interval"/>. Returns the note to send, if any.</summary>
@@ -143,12 +144,12 @@ internal sealed class ClusterDisks
             }
         }
 
-        if (_ofLeader is not null && ++_ofLeader.Age > UsageReports.Lifetime)
+        if (_leaderReport is not null && ++_leaderReport.Age > UsageReports.Lifetime)
         {
-            _ofLeader = null;
+            _leaderReport = null;
         }
 
-        var own = Measure();
+        var own = MeasureOwnDisk();
         Update(own);
         _fullFor = RoomBytes < MinRoomBytes ? _fullFor + ClusterQuota.Interval : TimeSpan.Zero;
         if (IsLeader && Limiting is { } limiting)
@@ -187,7 +188,7 @@ internal sealed class ClusterDisks
     }
 
     /// <summary>Deleting keys frees nothing unless the tables can be rewritten, so writes leave that room.</summary>
-    private DiskNote Measure() => new(_context.Self, _context.DiskBudget.Space is { } space
+    private DiskNote MeasureOwnDisk() => new(_context.Self, _context.DiskBudget.Space is { } space
         ? Math.Clamp(space.RoomForWrites - space.TableBytes - _context.DiskBudget.ReservedBytes, 0, AmpleBytes)
         : AmpleBytes);
 

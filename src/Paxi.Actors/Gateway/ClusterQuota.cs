@@ -7,8 +7,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// What one gateway knows about the quota: the operator's newest change, and how full the replicas are. Both spread by
-/// <see cref="QuotaNote"/>, outside the log, because some protocols have no log and replicas differ in what they hold.
+/// What one gateway knows about the quota, the store size at which writes are refused: the operator's newest change,
+/// and how full the replicas are. Both spread by <see cref="QuotaNote"/>, outside the log, because some protocols have
+/// no log and replicas differ in what they hold.
 /// <code>
 /// table 0, "store-quota" := version varint, bytes varint
 /// </code>
@@ -20,7 +21,7 @@ internal sealed class ClusterQuota
     private const byte KernelTable = 0;
 
     /// <summary>An unchanged quota is announced again after this many intervals.</summary>
-    private const int RepeatEvery = 8;
+    private const int RepeatIntervals = 8;
 
     /// <summary>Limits how far one change advances the version, so that there is always a higher one.</summary>
     private const long MaxVersionStep = int.MaxValue;
@@ -30,7 +31,7 @@ internal sealed class ClusterQuota
     private readonly ReplicaContext _context;
     private readonly IActorRef _gateway;
     private readonly long _defaultBytes;
-    private readonly bool _isInvolved;
+    private readonly bool _takesPart;
     private readonly UsageReports _reports;
 
     /// <summary>The receivers of notes: other voters, and forwarding non-voters (bounded by the links).</summary>
@@ -46,7 +47,7 @@ internal sealed class ClusterQuota
     {
         _reports = new UsageReports(promises.OneLog || promises.StoresEveryKey);
         (_context, _gateway, _defaultBytes) = (context, gateway, defaultBytes);
-        _isInvolved = context.Epoch.Involves(context.Self);
+        _takesPart = context.Epoch.Involves(context.Self);
         _listeners = [.. context.Epoch.Members.Remove(context.Self)];
         _change = Read(context.Store);
         _durableVersion = _change.Version;
@@ -57,35 +58,35 @@ internal sealed class ClusterQuota
     public ClusterDisks Disks { get; }
 
     /// <summary>The replica with the least room among those that take part in the protocol.</summary>
-    public ReplicaFill Fullest => _reports.Fullest(Counted);
+    public ReplicaFill Fullest => _reports.Fullest(CountedFill);
 
     /// <summary>The largest number of bytes that locks use at any participating replica.</summary>
-    public long LockBytes => Math.Max(_isInvolved ? _context.Usage.LockBytes : 0, _reports.LockBytes);
+    public long LockBytes => Math.Max(_takesPart ? _context.Usage.LockBytes : 0, _reports.LockBytes);
 
     /// <inheritdoc cref="StoreUsage.RoomBelowLimit"/>
-    public long RoomBelowLimit => _isInvolved ? _context.Usage.RoomBelowLimit : long.MaxValue;
+    public long RoomBelowLimit => _takesPart ? _context.Usage.RoomBelowLimit : long.MaxValue;
 
     public IEnumerable<KeyValuePair<string, string>> Status =>
     [
-        Figure(StatusKeys.Keys, _context.Usage.Keys),
-        Figure(StatusKeys.StoreBytes, _context.Usage.HeldBytes),
-        Figure(StatusKeys.QuotaUsed, Own.UsedBytes),
-        Figure(StatusKeys.LiveBytes, _context.Usage.LiveBytes),
-        Figure(StatusKeys.OldVersionBytes, _context.Usage.OldVersionBytes),
-        Figure(StatusKeys.Quota, Own.QuotaBytes),
-        Figure(StatusKeys.QuotaDefault, _defaultBytes),
-        Figure(StatusKeys.QuotaConfigured, StoreQuota.IsConfigured(_context.Settings) ? _defaultBytes : 0),
-        Figure(StatusKeys.QuotaSet, _change.Bytes),
-        Figure(StatusKeys.QuotaVersion, _durableVersion),
+        StatusEntry(StatusKeys.Keys, _context.Usage.Keys),
+        StatusEntry(StatusKeys.StoreBytes, _context.Usage.HeldBytes),
+        StatusEntry(StatusKeys.QuotaUsed, OwnFill.UsedBytes),
+        StatusEntry(StatusKeys.LiveBytes, _context.Usage.LiveBytes),
+        StatusEntry(StatusKeys.OldVersionBytes, _context.Usage.OldVersionBytes),
+        StatusEntry(StatusKeys.Quota, OwnFill.QuotaBytes),
+        StatusEntry(StatusKeys.QuotaDefault, _defaultBytes),
+        StatusEntry(StatusKeys.QuotaConfigured, StoreQuota.IsConfigured(_context.Settings) ? _defaultBytes : 0),
+        StatusEntry(StatusKeys.QuotaSet, _change.Bytes),
+        StatusEntry(StatusKeys.QuotaVersion, _durableVersion),
     ];
 
     /// <summary>The quota of this replica.</summary>
     public long QuotaBytes => _change.Bytes > 0 ? _change.Bytes : _defaultBytes;
 
-    private ReplicaFill Own => new(_context.Self, _context.Usage.Bytes, QuotaBytes);
+    private ReplicaFill OwnFill => new(_context.Self, _context.Usage.Bytes, QuotaBytes);
 
     /// <summary>A replica that takes no part in the protocol learns of no deletes, so its data limits nobody.</summary>
-    private ReplicaFill Counted => _isInvolved ? Own : Own with { UsedBytes = 0 };
+    private ReplicaFill CountedFill => _takesPart ? OwnFill : OwnFill with { UsedBytes = 0 };
 
     /// <summary>Without a cluster ID, a peer may belong to another cluster.</summary>
     private bool HasClusterId => _context.Epoch.Identity is not null;
@@ -149,9 +150,9 @@ internal sealed class ClusterQuota
     public void Tick()
     {
         _tick++;
-        if (_isInvolved)
+        if (_takesPart)
         {
-            _reports.Add(Own);
+            _reports.Add(OwnFill);
         }
 
         if (Disks.Tick() is { } disk && HasClusterId)
@@ -166,10 +167,10 @@ internal sealed class ClusterQuota
 
         // A peer with a smaller quota stores the versions of this replica's keys too.
         _context.StoreMonitor?.QuotaShare = VersionBudget.ShareOf(
-            Math.Min(QuotaBytes, Fullest.QuotaBytes), Own.UsedBytes - _context.Usage.OldVersionBytes);
+            Math.Min(QuotaBytes, Fullest.QuotaBytes), OwnFill.UsedBytes - _context.Usage.OldVersionBytes);
         _context.StoreMonitor?.IsNearlyFull = Fullest.IsNearlyFull;
-        var isHalfFull = Counted.IsHalfFull || _reports.NeedsAll;
-        if (isHalfFull || _wasHalfFull || (_change.Version > 0 && _tick % RepeatEvery == 1))
+        var isHalfFull = CountedFill.IsHalfFull || _reports.NeedsAll;
+        if (isHalfFull || _wasHalfFull || (_change.Version > 0 && _tick % RepeatIntervals == 1))
         {
             SendNotes();
         }
@@ -177,7 +178,7 @@ internal sealed class ClusterQuota
         _wasHalfFull = isHalfFull;
     }
 
-    private static KeyValuePair<string, string> Figure(string name, long value) =>
+    private static KeyValuePair<string, string> StatusEntry(string name, long value) =>
         new(name, value.ToString(CultureInfo.InvariantCulture));
 
     private static ChangeQuota Read(IJournalStore store)
@@ -215,7 +216,7 @@ internal sealed class ClusterQuota
 
     private void SendNotes()
     {
-        var note = new QuotaNote(Own, _change);
+        var note = new QuotaNote(OwnFill, _change);
         var locks = new LockUsageNote(_context.Self, _context.Usage.LockBytes);
         foreach (var listener in HasClusterId ? _listeners : [])
         {

@@ -11,9 +11,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// The admission filter for a custom state machine. It refuses commands whose version some voter lacks, and commands
-/// for which a state without a total order has no room. Only the gateway that the client contacted admits a version, so
-/// the outcome of each attempt is determined once, however it is forwarded.
+/// The admission filter for a custom state machine. It refuses commands that need a newer version of the state machine
+/// than some voter runs, and commands for which a state without a total order has no room. Only the gateway that the
+/// client contacted admits a version, so the outcome of each attempt is determined once, however it is forwarded.
 /// </summary>
 /// <param name="actor">The gateway's actor context.</param>
 internal sealed class CommandAdmission(
@@ -51,7 +51,7 @@ internal sealed class CommandAdmission(
         {
             _agreement.Take(note);
         }
-        else if (message is Waited && TakeWaiting(TimeSpan.MaxValue) is { } batch)
+        else if (message is HoldExpired && TakeWaiting(TimeSpan.MaxValue) is { } batch)
         {
             Sort(batch);
         }
@@ -109,9 +109,9 @@ internal sealed class CommandAdmission(
         else if (batch.Hops == 0 && monitor.Age < StartupGrace && HasRoom
             && _peers.Any(peer => monitor.VersionOf(peer) is null))
         {
-            var waited = new Waited();
+            var expired = new HoldExpired();
             Hold(batch);
-            gateway.Timers.StartSingleTimer(waited, waited, HoldTimeout);
+            gateway.Timers.StartSingleTimer(expired, expired, HoldTimeout);
         }
         else
         {
@@ -168,7 +168,9 @@ internal sealed class CommandAdmission(
         return new(Route.Pass, given is { } chosen ? Continuation.Join(chosen.Span, stamped) : stamped);
     }
 
-    /// <returns>The version to stamp the command with (1 for no stamp), or the reason for refusing it.</returns>
+    /// <returns>
+    /// The version to prefix the command with (1 needs no <see cref="VersionStamp"/>), or the reason for refusing it.
+    /// </returns>
     private (int Stamp, string? Refusal) Classify(IncomingBatch batch, ReadOnlySpan<byte> command)
     {
         var isPassedOn = batch.Hops > 0;
@@ -193,13 +195,13 @@ internal sealed class CommandAdmission(
         // The first gateway would have stamped the command if it knew that version.
         if (isPassedOn)
         {
-            return (needed, needed > 1 ? Lacks(needed, batch.Origin.Gateway, "does not know it") : null);
+            return (needed, needed > 1 ? DescribeLack(needed, batch.Origin.Gateway, "does not know it") : null);
         }
 
-        return (needed, WhoLacks(needed) ?? monitor.WhyNoRoom(command));
+        return (needed, FindVoterWithoutVersion(needed) ?? monitor.WhyNoRoom(command));
     }
 
-    private string? WhoLacks(int needed)
+    private string? FindVoterWithoutVersion(int needed)
     {
         string? silent = null;
         foreach (var peer in needed <= monitor.InUse ? [] : _peers)
@@ -207,24 +209,24 @@ internal sealed class CommandAdmission(
             if (monitor.VersionOf(peer) is not { } version)
             {
                 // A voter below the cluster's initial version stops when it receives the command.
-                silent ??= needed <= context.Bootstrapped.Version ? null : Lacks(
+                silent ??= needed <= context.Bootstrapped.Version ? null : DescribeLack(
                     needed, peer, "has not told its version: it is down or out of reach");
             }
             else if (version < needed)
             {
-                return Lacks(needed, peer, $"has {version}");
+                return DescribeLack(needed, peer, $"has {version}");
             }
         }
 
         return silent;
     }
 
-    private static string Lacks(int needed, ReplicaId replica, string what) =>
+    private static string DescribeLack(int needed, ReplicaId replica, string what) =>
         $"the command needs version {needed} of the state machine, and replica {replica} {what}";
 
     /// <summary>
     /// The timer message of one waiting block. It is a class, not a record, so that each instance is a distinct timer
     /// key.
     /// </summary>
-    private sealed class Waited : IAdmissionMessage, INoSerializationVerificationNeeded;
+    private sealed class HoldExpired : IAdmissionMessage, INoSerializationVerificationNeeded;
 }

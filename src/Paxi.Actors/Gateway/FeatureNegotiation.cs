@@ -7,8 +7,9 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Gateway;
 
-// Gateways negotiate whether the commands of a FeatureLevel may enter the log. Nothing is sent until one of them is
-// needed, and never for a level that the cluster was bootstrapped with (BootstrapFeatures.cs).
+// During a rolling upgrade, a replica must not get a command that its release cannot execute. So gateways negotiate
+// whether the commands of a FeatureLevel may enter the log. Nothing is sent until one of them is needed, and never for
+// a level that the cluster was bootstrapped with (BootstrapFeatures.cs).
 //
 //   Gateway that is asked          Voter
 //     | LevelAgreementNote, asks -------> |
@@ -104,7 +105,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     private FeatureLevel? _storedLevel;
     private int _roundsWithMajority;
 
-    private FeatureLevel StoredLevel => _storedLevel ??= Announced(InJournal(context));
+    private FeatureLevel StoredLevel => _storedLevel ??= ReportToLinks(InJournal(context));
 
     /// <summary>Whether a majority of the voters agrees to revisions, and none is known to object.</summary>
     private bool HasMajority
@@ -112,8 +113,8 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         get
         {
             var (members, level) = (context.Epoch.Members, FeatureLevel.Revisions);
-            var agreeing = members.Count(id => id == context.Self || Heard(level, id) == LevelAgreement.Given);
-            return agrees && _peers.All(peer => Heard(level, peer) != LevelAgreement.Withheld)
+            var agreeing = members.Count(id => id == context.Self || AgreementOf(level, id) == LevelAgreement.Given);
+            return agrees && _peers.All(peer => AgreementOf(level, peer) != LevelAgreement.Withheld)
                 && 2 * agreeing > members.Length;
         }
     }
@@ -132,8 +133,10 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     /// <summary>One line that explains why the level is not agreed yet.</summary>
     public string Obstacle(FeatureLevel level)
     {
-        var against = agrees ? _peers.Where(peer => Heard(level, peer) == LevelAgreement.Withheld).ToArray() : [context.Self];
-        var silent = _peers.Where(peer => Heard(level, peer) is null).Take(3).ToArray();
+        var against = agrees
+            ? _peers.Where(peer => AgreementOf(level, peer) == LevelAgreement.Withheld).ToArray()
+            : [context.Self];
+        var silent = _peers.Where(peer => AgreementOf(level, peer) is null).Take(3).ToArray();
         var silence = silent.Length > 1
             ? $"replicas {string.Join(", ", silent[..^1])} and {silent[^1]} have not answered"
             : $"replica {silent.FirstOrDefault()} has not answered";
@@ -164,12 +167,12 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         }
 
         _heard[(level, context.Self)] = (LevelAgreement.Given, time.MonotonicClock);
-        Count(level);
+        KeepIfAllAgree(level);
         foreach (var peer in IsGiven(level) ? [] : _peers)
         {
-            if (Expires(level) || Heard(level, peer) != LevelAgreement.Given)
+            if (AgreementExpires(level) || AgreementOf(level, peer) != LevelAgreement.Given)
             {
-                context.Links.Send(peer, Note(level, asks: true));
+                context.Links.Send(peer, CreateNote(level, asks: true));
             }
         }
     }
@@ -194,47 +197,47 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         else if (_peers.Contains(note.From))
         {
             _heard[(note.Level, note.From)] = (note.LevelAgreement, time.MonotonicClock);
-            Count(note.Level);
+            KeepIfAllAgree(note.Level);
         }
 
         if (note.Asks)
         {
-            context.Links.Send(note.From, Note(note.Level, asks: false));
+            context.Links.Send(note.From, CreateNote(note.Level, asks: false));
         }
     }
 
-    private static bool Expires(FeatureLevel level) => level > FeatureLevel.Revisions;
+    private static bool AgreementExpires(FeatureLevel level) => level > FeatureLevel.Revisions;
 
     private bool IsMajorityEnough(FeatureLevel level) =>
         level == FeatureLevel.Revisions && context.Epoch.Identity is { Since: 1 };
 
-    private LevelAgreement? Heard(FeatureLevel level, ReplicaId peer) =>
+    private LevelAgreement? AgreementOf(FeatureLevel level, ReplicaId peer) =>
         _heard.TryGetValue((level, peer), out var note)
-        && (!Expires(level) || time.MonotonicClock < note.At + AgreementLifetime)
+        && (!AgreementExpires(level) || time.MonotonicClock < note.At + AgreementLifetime)
             ? note.LevelAgreement
             : null;
 
-    private LevelAgreementNote Note(FeatureLevel level, bool asks)
+    private LevelAgreementNote CreateNote(FeatureLevel level, bool asks)
     {
         var own = agrees ? LevelAgreement.Given : LevelAgreement.Withheld;
         return LevelAgreementNote.Of(level, context.Self, IsGiven(level) ? LevelAgreement.GivenByAll : own, asks);
     }
 
-    private void Count(FeatureLevel level)
+    private void KeepIfAllAgree(FeatureLevel level)
     {
-        if (Expires(level) && Heard(level, context.Self) is null)
+        if (AgreementExpires(level) && AgreementOf(level, context.Self) is null)
         {
             return;
         }
 
-        var isEnough = _peers.All(peer => Heard(level, peer) == LevelAgreement.Given)
+        var isEnough = _peers.All(peer => AgreementOf(level, peer) == LevelAgreement.Given)
             || (IsMajorityEnough(level) && _roundsWithMajority >= RoundsToObject);
         if (!IsGiven(level) && agrees && context.Epoch.Identity is not null && isEnough)
         {
             Keep(level);
             foreach (var peer in _peers)
             {
-                context.Links.Send(peer, Note(level, asks: false));
+                context.Links.Send(peer, CreateNote(level, asks: false));
             }
         }
     }
@@ -246,14 +249,14 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
     {
         if (StoredLevel < level)
         {
-            _storedLevel = Announced(level);
+            _storedLevel = ReportToLinks(level);
             context.Journal.Tell(
                 new Persist([JournalWrite.Put(KernelTable, Key, new[] { (byte)level })], Key), gateway);
         }
     }
 
     /// <summary>Reports the level to the links, which must know it before its first command is admitted.</summary>
-    private FeatureLevel Announced(FeatureLevel level)
+    private FeatureLevel ReportToLinks(FeatureLevel level)
     {
         context.StoreMonitor?.RaiseLevel(level);
         return level;

@@ -21,7 +21,7 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
     private byte[][] _commands = [];
     private int _retries;
     private ulong? _id;
-    private ulong _floor;
+    private ulong _minSessionId;
     private long _sequence;
     private bool _isOpen;
 
@@ -51,7 +51,7 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
             {
                 if (reader.Status == CommandStatus.SessionExpired)
                 {
-                    (_id, _floor, _isOpen) = (null, reader.Floor, false);
+                    (_id, _minSessionId, _isOpen) = (null, reader.Floor, false);
                     if (_retries++ < MaxRetries)
                     {
                         Send();
@@ -78,7 +78,7 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
     {
         try
         {
-            _id ??= SessionIds.Choose(clock.Now, random, _floor);
+            _id ??= SessionIds.Choose(clock.Now, random, _minSessionId);
         }
         catch (InvalidOperationException)
         {

@@ -30,7 +30,9 @@ internal enum Growth
     Data,
 }
 
-/// <summary>Finds the <see cref="Growth"/> of a client's command.</summary>
+/// <summary>
+/// Finds the <see cref="Growth"/> of a client's command, which decides whether a full store admits it.
+/// </summary>
 internal static class GrowingCommands
 {
     /// <summary>Limits how long a lease takes up room if its client abandons it after a refused put.</summary>
@@ -45,8 +47,8 @@ internal static class GrowingCommands
             Continuation.TrySplit(body, out _, out body);
             SiblingsCodec.TrySplit(body, out _, out body);
             return StoreRequest.IsOne(body.Span)
-                ? OfStore(StoreRequest.CommandOf(body), hasTotalOrder)
-                : OfPlain(body.Span);
+                ? ClassifyStoreCommand(StoreRequest.CommandOf(body), hasTotalOrder)
+                : ClassifyPlainCommand(body.Span);
         }
         catch (Exception malformed) when (malformed is InvalidCommandException or WireFormatException)
         {
@@ -55,49 +57,53 @@ internal static class GrowingCommands
         }
     }
 
-    private static Growth OfStore(ReadOnlyMemory<byte> command, bool hasTotalOrder)
+    private static Growth ClassifyStoreCommand(ReadOnlyMemory<byte> command, bool hasTotalOrder)
     {
         var code = StoreBodies.InnerCodeOf(command.Span);
         if (code == StoreCode.None && StoreBodies.IsLarge(command.Span))
         {
-            return OfPlain(command.Span);
+            return ClassifyPlainCommand(command.Span);
         }
 
         var info = StoreCommandTable.Of(code);
-        return info.Growth == StoreGrowth.Varies ? Of(StoreCommandReader.Read(command), null, hasTotalOrder) : Of(info);
+        return info.Growth == StoreGrowth.Varies
+            ? GrowthOf(StoreCommandReader.Read(command), null, hasTotalOrder)
+            : GrowthOf(info);
     }
 
-    private static Growth Of(StoreCommandInfo info) => info.Growth == StoreGrowth.None ? Growth.None : Growth.Data;
+    private static Growth GrowthOf(StoreCommandInfo info) =>
+        info.Growth == StoreGrowth.None ? Growth.None : Growth.Data;
 
-    /// <param name="holds">The conditions that hold in the command's branch; null outside a transaction.</param>
-    private static Growth Of(
-        StoreCommand command, IReadOnlyList<Condition>? holds, bool hasTotalOrder) => command switch
+    /// <param name="conditions">The conditions that hold in the command's branch; null outside a transaction.</param>
+    private static Growth GrowthOf(
+        StoreCommand command, IReadOnlyList<Condition>? conditions, bool hasTotalOrder) => command switch
         {
             GrantLease grant when LockWrites.IsLockLease(grant.Id) => Growth.Lock,
             GrantLease grant => grant.TimeToLive <= MaxUnknownLease ? Growth.UnknownLease : Growth.Data,
             Put put when KeyLeases.IsRenewal(put) => Growth.None,
-            Put put when holds is not null && IsOfLock(put, hasTotalOrder) =>
-                put.Lease != 0 || LockWrites.ReplacesRecord(put, holds) || LockWrites.IsAkkaLease(put.Key)
+            Put put when conditions is not null && IsLockWrite(put, hasTotalOrder) =>
+                put.Lease != 0 || LockWrites.ReplacesRecord(put, conditions) || LockWrites.IsAkkaLease(put.Key)
                     ? Growth.Lock
                     : Growth.PermanentKey,
             Conditional branches => (Growth)Math.Max(
-                (int)OfBranch(branches.Then, branches.When, hasTotalOrder),
-                (int)OfBranch(branches.Else, [], hasTotalOrder)),
-            _ => Of(StoreCommandTable.Of(command)),
+                (int)ClassifyBranch(branches.Then, branches.When, hasTotalOrder),
+                (int)ClassifyBranch(branches.Else, [], hasTotalOrder)),
+            _ => GrowthOf(StoreCommandTable.Of(command)),
         };
 
     /// <summary>A branch with several writes counts as data, because a lock writes one key at a time.</summary>
-    private static Growth OfBranch(IEnumerable<StoreCommand> branch, IReadOnlyList<Condition> when, bool hasTotalOrder)
+    private static Growth ClassifyBranch(
+        IEnumerable<StoreCommand> branch, IReadOnlyList<Condition> when, bool hasTotalOrder)
     {
-        var writes = branch.Select(part => Of(part, when, hasTotalOrder))
+        var writes = branch.Select(part => GrowthOf(part, when, hasTotalOrder))
             .Where(static growth => growth != Growth.None).Take(2).ToList();
         return writes.Count > 1 ? Growth.Data : writes.FirstOrDefault();
     }
 
-    private static bool IsOfLock(Put put, bool hasTotalOrder) => put.Value.Length <= LockWrites.SmallRecordBytes
+    private static bool IsLockWrite(Put put, bool hasTotalOrder) => put.Value.Length <= LockWrites.SmallRecordBytes
         && (hasTotalOrder || put.Lease == 0) && LockWrites.IsLockKey(put.Key, put.Lease);
 
-    private static Growth OfPlain(ReadOnlySpan<byte> command)
+    private static Growth ClassifyPlainCommand(ReadOnlySpan<byte> command)
     {
         for (var reader = new KeyValueReader(command); !command.IsEmpty && reader.Next();)
         {

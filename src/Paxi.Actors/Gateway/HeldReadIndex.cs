@@ -6,9 +6,9 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// Indexes the waiting reads of watches by channel (<c>WatchHold</c>), age and key. Each range is stored under
-/// the common prefix of its keys, so a changed key costs one lookup for each prefix length in use, however many reads
-/// are waiting.
+/// Indexes the long polls of watches by age, by key, and by channel (a client has one waiting read on each of its
+/// channels). Each range is stored under the common prefix of its keys, so a changed key costs one lookup for each
+/// prefix length in use, however many reads are waiting.
 /// </summary>
 internal sealed class HeldReadIndex
 {
@@ -21,7 +21,7 @@ internal sealed class HeldReadIndex
     private readonly Dictionary<int, HashSet<HeldRead>> _byPrefix = [];
 
     /// <summary>How many ranges have a prefix of each length.</summary>
-    private readonly Dictionary<int, int> _lengths = [];
+    private readonly Dictionary<int, int> _prefixLengths = [];
     private long _bytes;
 
     public int Count => _byAge.Count;
@@ -44,7 +44,7 @@ internal sealed class HeldReadIndex
         foreach (var prefix in PrefixesOf(held))
         {
             (CollectionsMarshal.GetValueRefOrAddDefault(_byPrefix, KeyHash.Of(prefix.Span), out _) ??= []).Add(held);
-            CollectionsMarshal.GetValueRefOrAddDefault(_lengths, prefix.Length, out _)++;
+            CollectionsMarshal.GetValueRefOrAddDefault(_prefixLengths, prefix.Length, out _)++;
         }
 
         return true;
@@ -64,9 +64,9 @@ internal sealed class HeldReadIndex
                 _byPrefix.Remove(hash);
             }
 
-            if (--_lengths[prefix.Length] == 0)
+            if (--_prefixLengths[prefix.Length] == 0)
             {
-                _lengths.Remove(prefix.Length);
+                _prefixLengths.Remove(prefix.Length);
             }
         }
     }
@@ -75,7 +75,7 @@ internal sealed class HeldReadIndex
     public IEnumerable<HeldRead> WaitingFor(ChangedKey change)
     {
         HashSet<HeldRead>? found = null;
-        foreach (var length in _lengths.Keys)
+        foreach (var length in _prefixLengths.Keys)
         {
             if (length > change.Key.Length
                 || !_byPrefix.TryGetValue(KeyHash.Of(change.Key.AsSpan(0, length)), out var reads))

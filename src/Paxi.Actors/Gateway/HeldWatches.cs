@@ -33,7 +33,7 @@ internal sealed class HeldWatches(
     /// The idle limit where each key has its own log. There is no history then, so a watch whose feed closes while its
     /// listener is busy has to scan its range again.
     /// </summary>
-    private const int IdleTicksPerKey = 1200;
+    private const int IdleTicksWithKeyLogs = 1200;
 
     private static readonly TimeSpan s_tick = WatchHold.MaxDuration / 5;
 
@@ -47,7 +47,7 @@ internal sealed class HeldWatches(
     /// <summary>Null while the feed is closed. No read is held then.</summary>
     private OpenFeed? _feed;
     private long _ticks;
-    private long _lastReadAt;
+    private long _lastReadTick;
 
     /// <summary>The fields that it adds to the status of the gateway.</summary>
     public IEnumerable<KeyValuePair<string, string>> Status
@@ -59,14 +59,14 @@ internal sealed class HeldWatches(
                 return [];
             }
 
-            var reads = Field(StatusKeys.WatchReads, _held.Count);
+            var reads = StatusEntry(StatusKeys.WatchReads, _held.Count);
             if (!hasOneLog)
             {
                 return [reads];
             }
 
             var revision = _answered.Values.Select(static read => read.From).Append(_feed.Recent.End).Min() - 1;
-            return [reads, Field(StatusKeys.WatchRevision, revision)];
+            return [reads, StatusEntry(StatusKeys.WatchRevision, revision)];
         }
     }
 
@@ -88,25 +88,25 @@ internal sealed class HeldWatches(
             return null;
         }
 
-        _lastReadAt = _ticks;
-        var feed = _feed ??= Open();
+        _lastReadTick = _ticks;
+        var feed = _feed ??= OpenNewFeed();
         if (feed.Peers.IsStale && !reads.TrueForAll(read => ReachesQuorumOfRule(feed, read)))
         {
             Redirect(batch);
             return null;
         }
 
-        Follow(feed);
+        ReadFeed(feed);
         foreach (var read in reads)
         {
             HoldOrAnswer(feed, read);
         }
 
-        return reads.Count == batch.Count ? null : Without(reads, batch);
+        return reads.Count == batch.Count ? null : WithoutReads(reads, batch);
     }
 
     /// <summary>Keeps the feed open while a watch scans its range, so that it can resume afterwards.</summary>
-    public void KeepOpen() => _lastReadAt = _ticks;
+    public void KeepOpen() => _lastReadTick = _ticks;
 
     /// <inheritdoc cref="PeerProgress.TryTake"/>
     public bool TryTake(ClientReplies answer) => _feed?.Peers.TryTake(answer) == true;
@@ -118,7 +118,7 @@ internal sealed class HeldWatches(
             return;
         }
 
-        Follow(feed);
+        ReadFeed(feed);
         if (signal == WatchSignal.Due)
         {
             Tick(feed);
@@ -150,30 +150,30 @@ internal sealed class HeldWatches(
         _ticks = kept.IdleFor;
         store.Feed.PassTo(_self);
         gateway.Timers.StartPeriodicTimer(WatchSignal.Due, WatchSignal.Due, s_tick);
-        Follow(_feed);
+        ReadFeed(_feed);
     }
 
     public void Stop()
     {
         if (_feed is { Pages: not null } && context.NextEpoch is { Placement: not null } or { Level: > 0 })
         {
-            var kept = _feed with { IdleFor = _ticks - _lastReadAt };
+            var kept = _feed with { IdleFor = _ticks - _lastReadTick };
             context.KeepForNextEpoch(nameof(OpenFeed), new StrongBox<OpenFeed?>(kept));
             store.Feed.Pause();
         }
         else
         {
-            Close();
+            CloseFeed();
         }
     }
 
-    private void Close()
+    private void CloseFeed()
     {
         store.Feed.Close(_self);
         _feed = null;
     }
 
-    private static KeyValuePair<string, string> Field(string name, long value) =>
+    private static KeyValuePair<string, string> StatusEntry(string name, long value) =>
         new(name, value.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>A quorum of a placement rule misses no change of its keys, even without the other zones.</summary>
@@ -189,7 +189,7 @@ internal sealed class HeldWatches(
         reader.NextBlock();
         while (reader.NextCommand())
         {
-            if (Decode(reader.Body) is not { } read || WatchHold.ChannelOf(read) is not { } channel)
+            if (DecodeReadChanges(reader.Body) is not { } read || WatchHold.ChannelOf(read) is not { } channel)
             {
                 continue;
             }
@@ -202,7 +202,7 @@ internal sealed class HeldWatches(
         return reads;
     }
 
-    private static IncomingBatch Without(List<HeldRead> reads, IncomingBatch batch)
+    private static IncomingBatch WithoutReads(List<HeldRead> reads, IncomingBatch batch)
     {
         var taken = reads.Select(static held => held.Sequence).ToHashSet();
         var rest = new List<(long, ReadOnlyMemory<byte>)>();
@@ -219,7 +219,7 @@ internal sealed class HeldWatches(
         return (IncomingBatch)batch.Part(BatchWriter.Block(batch.Session, reader.Lowest, rest));
     }
 
-    private static ReadChanges? Decode(ReadOnlyMemory<byte> body)
+    private static ReadChanges? DecodeReadChanges(ReadOnlyMemory<byte> body)
     {
         try
         {
@@ -235,7 +235,7 @@ internal sealed class HeldWatches(
         }
     }
 
-    private OpenFeed Open()
+    private OpenFeed OpenNewFeed()
     {
         // The time distinguishes feeds even if the generator repeats after a restart.
         var start = hasOneLog ? store.Revision + 1 : Random.NextInt64(1L << 60) + _time.Now.UtcTicks;
@@ -277,7 +277,7 @@ internal sealed class HeldWatches(
         }
     }
 
-    private void Follow(OpenFeed feed)
+    private void ReadFeed(OpenFeed feed)
     {
         var (start, end, keys) = store.Feed.Take();
         if (start != feed.Recent.End)
@@ -312,11 +312,11 @@ internal sealed class HeldWatches(
         }
 
         // A stale replica must remember that it is, or it would take back the clients that probe it.
-        if (++_ticks - _lastReadAt > (hasOneLog ? IdleTicks : IdleTicksPerKey) && _held.Count == 0
+        if (++_ticks - _lastReadTick > (hasOneLog ? IdleTicks : IdleTicksWithKeyLogs) && _held.Count == 0
             && !feed.Peers.IsStale)
         {
             gateway.Timers.Cancel(WatchSignal.Due);
-            Close();
+            CloseFeed();
             return;
         }
 

@@ -42,7 +42,7 @@ internal sealed class KeyExpirer(
     private readonly WireWriter _writer = new();
     private TimeSpan _sentAt;
     private ulong? _session;
-    private ulong _floor;
+    private ulong _minSessionId;
     private long _sequence;
 
     /// <summary>Whether each block starts with the empty command, for protocols that open sessions with it.</summary>
@@ -52,8 +52,8 @@ internal sealed class KeyExpirer(
     public void Propose()
     {
         var (now, count) = (clock.MonotonicClock, Math.Max(1, _blockSize - (OpensSession ? 1 : 0)));
-        var isUnderWay = _unanswered.Count > 0 && now < _sentAt + Timeout;
-        if (isUnderWay)
+        var isInFlight = _unanswered.Count > 0 && now < _sentAt + Timeout;
+        if (isInFlight)
         {
             return;
         }
@@ -64,7 +64,7 @@ internal sealed class KeyExpirer(
         }
 
         // The keys that were taken are due again after the timeout.
-        if (!TryOpen(out var session))
+        if (!TryChooseSession(out var session))
         {
             return;
         }
@@ -103,7 +103,7 @@ internal sealed class KeyExpirer(
                 if (reader.Status == CommandStatus.SessionExpired)
                 {
                     // An expiry may be executed twice, so it is simply sent again in a new session.
-                    (_session, _floor) = (null, Math.Max(_floor, reader.Floor));
+                    (_session, _minSessionId) = (null, Math.Max(_minSessionId, reader.Floor));
                     _unanswered.Clear();
                 }
                 else if (_unanswered.Remove(reader.Sequence, out var expire) && reader.Status == CommandStatus.Done)
@@ -120,17 +120,17 @@ internal sealed class KeyExpirer(
         Propose();
     }
 
-    private bool TryOpen(out ulong session)
+    private bool TryChooseSession(out ulong session)
     {
         try
         {
-            session = _session ??= SessionIds.Choose(clock.Now, _random, _floor);
+            session = _session ??= SessionIds.Choose(clock.Now, _random, _minSessionId);
             return true;
         }
         catch (InvalidOperationException)
         {
             // One key has no session ID left. The others must still expire.
-            (session, _floor) = (0, 0);
+            (session, _minSessionId) = (0, 0);
             return false;
         }
     }

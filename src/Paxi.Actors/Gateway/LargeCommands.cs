@@ -9,9 +9,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// The large commands that a gateway has proposed or forwarded, and that have no reply yet. While they wait for a
-/// saturated link, their clients get a <see cref="ProgressNotice"/> and their retries are discarded. To a client, a
-/// discarded retry is a lost message. Forgetting a command only costs bandwidth.
+/// Keeps the retries of large commands from overloading a slow link. It tracks the large commands that a gateway has
+/// proposed or forwarded, and that have no reply yet. While they wait for a saturated link, their clients get a
+/// <see cref="ProgressNotice"/> and their retries are discarded. To a client, a discarded retry is a lost message.
+/// Forgetting a command only costs bandwidth.
 /// </summary>
 internal sealed class LargeCommands(LinkSaturation saturation, ITimeProvider clock)
 {

@@ -11,9 +11,9 @@ namespace Paxi.Actors.Gateway;
 /// </summary>
 /// <remarks>
 /// A client resends a refused request within milliseconds, so immediate refusals would keep the replica busy with
-/// receiving. A request without room is therefore discarded, and only its numbers wait in a queue. Its client gets a
-/// <see cref="ProgressNotice"/> at each tick. When there is room, it gets the refusal, and the room is reserved for its
-/// retry. If a request cannot stay in the queue, its client gets a <see cref="DropNotice"/>.
+/// receiving. A request without room is therefore discarded, and only its sequence numbers wait in a queue. Its client
+/// gets a <see cref="ProgressNotice"/> at each tick. When there is room, it gets the refusal, and the room is reserved
+/// for its retry. If a request cannot stay in the queue, its client gets a <see cref="DropNotice"/>.
 /// </remarks>
 /// <param name="send">Sends a notice or a refusal to a client.</param>
 internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Action<IActorRef, IClientReply> send)
@@ -73,7 +73,7 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
         var now = clock.MonotonicClock;
         var entry = Entry.Of(block, request, client, now);
         _waiting.RemoveAll(other => entry.IsCopyOf(other) || entry.HasGivenUp(other));
-        Advance();
+        ExpireAndReserve();
 
         // Reservations do not keep an arriving request out, because their clients may be gone.
         // A session that is alone is limited only by its own window, so that a bulk load keeps its speed.
@@ -110,13 +110,13 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
         {
             _progressAt = reply is ClientReplies ? clock.MonotonicClock : _progressAt;
             RemoveEnded(_waiting, reply);
-            Advance();
+            ExpireAndReserve();
         }
     }
 
     public void OnTick()
     {
-        Advance();
+        ExpireAndReserve();
 
         // A replica that answers nothing may be cut off, so it must not keep its clients from trying another.
         if (clock.MonotonicClock - _progressAt >= AnswerTimeout)
@@ -137,7 +137,7 @@ internal sealed class LargeRequestBudget(long heapBytes, ITimeProvider clock, Ac
     private bool HasRoom(IEnumerable<Entry> entries) => entries.Sum(static entry => entry.Bytes) < _maxBytes;
 
     /// <summary>Removes the expired entries, and reserves the free room for the oldest waiting requests.</summary>
-    private void Advance()
+    private void ExpireAndReserve()
     {
         var now = clock.MonotonicClock;
         _admitted.RemoveAll(entry => now - entry.Since >= AnswerTimeout);

@@ -5,9 +5,11 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Gateway;
 
-// Why the lease clock never runs fast: tick n + 1 counts only after tick n, and carries the time from when its sender
-// saw n executed until it proposed n + 1. Whichever replicas send the ticks, these intervals do not overlap. All of
-// them follow the tick that starts a lease, which is executed after its grant or renewal.
+// Replicas must expire a lease at the same point of the log, so the store reads no local clock. Its lease clock
+// advances by Tick commands, each of which names the tick before it and the time since then. A tick "counts" if it
+// takes effect. Why the lease clock never runs fast: tick n + 1 counts only after tick n, and carries the time from
+// when its sender saw n executed until it proposed n + 1. Whichever replicas send the ticks, these intervals do not
+// overlap. All of them follow the tick that starts a lease, which is executed after its grant or renewal.
 //
 //   proposes n         sees n executed        proposes n + 1
 //       |---- round trip ----|------- pause -------|
@@ -20,8 +22,8 @@ namespace Paxi.Actors.Gateway;
 // idle, which means that a tick would neither start nor soon expire one.
 
 /// <summary>
-/// The part of a voter's gateway that proposes ticks while the store has leases. Normally one replica does so: the
-/// leader, or the replica whose last tick counted. The others take over when the ticks stop.
+/// The part of a voter's gateway that proposes ticks while the store has leases. Normally one replica, the ticker, does
+/// so: the leader, or the replica whose last tick counted. The others take over when the ticks stop.
 /// </summary>
 internal sealed class LeaseClock
 {
@@ -42,7 +44,7 @@ internal sealed class LeaseClock
     /// </summary>
     private static readonly TimeSpan MinTakeoverDelay = TimeSpan.FromMilliseconds(600);
     private static readonly TimeSpan MaxTakeoverDelay = TimeSpan.FromMilliseconds(1400);
-    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan TakeoverStep = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan MinRetryInterval = TimeSpan.FromSeconds(1);
 
@@ -57,15 +59,15 @@ internal sealed class LeaseClock
     private readonly ITimeProvider _time;
     private readonly GatewaySession _session;
     private readonly TimeSpan _startedAt;
-    private readonly double _rate;
+    private readonly double _driftFactor;
 
     /// <summary>The last tick that was executed here; null without leases.</summary>
-    private long? _last;
+    private long? _lastTick;
     private TimeSpan _seenAt;
 
     /// <summary>The time from which the next tick counts.</summary>
-    private TimeSpan _from;
-    private TimeSpan _gap;
+    private TimeSpan _countsFrom;
+    private TimeSpan _tickGap;
     private TimeSpan _roundTrip;
 
     /// <summary>
@@ -79,7 +81,7 @@ internal sealed class LeaseClock
 
     /// <summary>Since when the next tick is needed soon; null while the leases are idle.</summary>
     private TimeSpan? _busySince;
-    private bool _isBehind;
+    private bool _hasExpiryBacklog;
     private bool _isTicker;
     private Proposal? _proposal;
 
@@ -92,12 +94,12 @@ internal sealed class LeaseClock
     {
         (_context, _wake, _time, _session, _startedAt) = (context, wake, time, session, startedAt);
         _countedUntil = startedAt;
-        _rate = 1 / (1 + (context.Settings.GetInt("lease.max-drift") / 1e6));
+        _driftFactor = 1 / (1 + (context.Settings.GetInt("lease.max-drift") / 1e6));
         session.Done = OnDone;
     }
 
     /// <summary>Whether it proposes ticks now without waiting for others.</summary>
-    public bool IsTicking => _last is not null && _isTicker;
+    public bool IsTicking => _lastTick is not null && _isTicker;
 
     /// <summary>Called with each state that <see cref="StoreNotification.Reschedules"/> the next tick.</summary>
     /// <param name="isFirst">Whether this replica should tick first.</param>
@@ -106,56 +108,56 @@ internal sealed class LeaseClock
         var now = _time.MonotonicClock;
         if (notification.Leases == 0)
         {
-            (_last, _proposal) = (null, null);
+            (_lastTick, _proposal) = (null, null);
             return;
         }
 
-        if (notification.LastTick == _last)
+        if (notification.LastTick == _lastTick)
         {
             if (_busySince is null && !notification.IsIdle)
             {
                 _busySince = now;
-                Arm();
+                ScheduleTick();
             }
 
             return;
         }
 
         // The first tick comes soon, so that frequent restarts of the roles cannot stop the clock.
-        _busySince = notification.IsIdle && _last is not null ? null : now;
-        if (_last is null)
+        _busySince = notification.IsIdle && _lastTick is not null ? null : now;
+        if (_lastTick is null)
         {
-            (_isTicker, _gap) = (isFirst, TimeSpan.Zero);
-            _from = _context.IsNextEpoch || notification.LastTick == 0 ? now : Max(now, _startedAt + Grace);
+            (_isTicker, _tickGap) = (isFirst, TimeSpan.Zero);
+            _countsFrom = _context.IsNextEpoch || notification.LastTick == 0 ? now : Max(now, _startedAt + Grace);
         }
         else
         {
             // The grace period does not count towards an outage, or each outage would cause another.
-            _gap = now - _from;
-            _from = Max(_from, _gap > Outage ? now + Grace : now);
+            _tickGap = now - _countsFrom;
+            _countsFrom = Max(_countsFrom, _tickGap > Outage ? now + Grace : now);
         }
 
         if (_proposal?.Tick.After == notification.LastTick - 1)
         {
-            _roundTrip = _gap > Outage ? TimeSpan.Zero : now - _proposal.At;
-            var latency = _gap > Outage ? TimeSpan.Zero : now - _countedUntil;
+            _roundTrip = _tickGap > Outage ? TimeSpan.Zero : now - _proposal.At;
+            var latency = _tickGap > Outage ? TimeSpan.Zero : now - _countedUntil;
             _retryInterval = Max(MinRetryInterval, Min(1.5 * latency, MaxTakeoverDelay));
         }
 
-        (_last, _seenAt, _isBehind) = (notification.LastTick, now, notification.IsBehind);
-        Arm();
+        (_lastTick, _seenAt, _hasExpiryBacklog) = (notification.LastTick, now, notification.IsBehind);
+        ScheduleTick();
     }
 
     /// <summary>Called when this replica becomes the leader, whose ticks have the shortest path.</summary>
     public void Lead()
     {
         _isTicker = true;
-        Arm();
+        ScheduleTick();
     }
 
     public void Propose()
     {
-        if (_last is not { } last)
+        if (_lastTick is not { } last)
         {
             return;
         }
@@ -166,7 +168,7 @@ internal sealed class LeaseClock
         if (_isTicker && _roundTrip > Interval && _proposal is { IsAnswered: false } own && own.Tick.After == last - 1)
         {
             _isTicker = false;
-            Arm();
+            ScheduleTick();
             return;
         }
 
@@ -174,7 +176,7 @@ internal sealed class LeaseClock
         // first attempt.
         var now = _time.MonotonicClock;
         var earlier = _proposal?.Tick.After == last ? _proposal : null;
-        var tick = earlier?.Tick ?? Next(last, now);
+        var tick = earlier?.Tick ?? CreateTick(last, now);
         _wake(_retryInterval);
         var body = new WireWriter(32);
         StoreCommandWriter.Write(tick, body);
@@ -198,10 +200,10 @@ internal sealed class LeaseClock
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
-    private Tick Next(long last, TimeSpan now)
+    private Tick CreateTick(long last, TimeSpan now)
     {
         // A process that was paused for this long has not accepted renewals either.
-        var elapsed = now - _from > Outage ? TimeSpan.Zero : Max(TimeSpan.Zero, now - _from);
+        var elapsed = now - _countsFrom > Outage ? TimeSpan.Zero : Max(TimeSpan.Zero, now - _countsFrom);
         if (_proposal is { HasCounted: true } own && own.Tick.After == last - 1)
         {
             elapsed += Min(_roundTrip, own.Tick.Allowance);
@@ -209,32 +211,32 @@ internal sealed class LeaseClock
 
         CheckElapsed(elapsed, passed: now - _countedUntil);
         _countedUntil = now;
-        return new Tick(last, elapsed * _rate) { Allowance = Min(1.5 * _roundTrip, StoreLimits.MaxTickCredit) };
+        return new Tick(last, elapsed * _driftFactor) { Allowance = Min(1.5 * _roundTrip, StoreLimits.MaxTickCredit) };
     }
 
     /// <summary>Schedules the next tick, unless one is in flight.</summary>
-    private void Arm()
+    private void ScheduleTick()
     {
-        if (_last is null || _proposal?.Tick.After == _last)
+        if (_lastTick is null || _proposal?.Tick.After == _lastTick)
         {
             return;
         }
 
-        var place = Math.Min(_context.Quorums.IndexOf(_context.Self), 4);
-        var due = _isTicker ? _from + Pause() : TakeoverTime() + (place * Step);
+        var voterRank = Math.Min(_context.Quorums.IndexOf(_context.Self), 4);
+        var due = _isTicker ? _countsFrom + PauseBeforeTick() : TakeoverTime() + (voterRank * TakeoverStep);
         _wake(Max(BacklogInterval, due - _time.MonotonicClock));
     }
 
-    private TimeSpan Pause()
+    private TimeSpan PauseBeforeTick()
     {
-        if (_isBehind)
+        if (_hasExpiryBacklog)
         {
             return BacklogInterval;
         }
 
         // The grace period and a long pause would together exceed the takeover delay of a replica that saw no outage.
         // Over long links, its takeover would count as the next outage.
-        if (_gap > Outage)
+        if (_tickGap > Outage)
         {
             return Interval;
         }
@@ -244,9 +246,10 @@ internal sealed class LeaseClock
 
     private TimeSpan TakeoverTime()
     {
-        var latest = _from + MaxTakeoverDelay;
+        var latest = _countsFrom + MaxTakeoverDelay;
         return _busySince is { } since
-            ? Min(latest, Max(Max(_from, since) + MinTakeoverDelay, _seenAt + Min(2 * _gap, MaxTakeoverDelay)))
+            ? Min(latest,
+                Max(Max(_countsFrom, since) + MinTakeoverDelay, _seenAt + Min(2 * _tickGap, MaxTakeoverDelay)))
             : latest;
     }
 
@@ -263,7 +266,7 @@ internal sealed class LeaseClock
         if (_isTicker != own.HasCounted)
         {
             _isTicker = own.HasCounted;
-            Arm();
+            ScheduleTick();
         }
     }
 

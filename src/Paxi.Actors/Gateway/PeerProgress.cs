@@ -7,9 +7,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// Finds out whether a replica that holds watches is cut off or lags, which its own state cannot show. It asks the
-/// other voters for their revisions, by the local read that any client may send. The cost does not depend on the
-/// number of watches, and no watch waits for an answer.
+/// Finds out whether a replica that serves watches is cut off or lags, which its own state cannot show. It asks the
+/// other voters for their revisions, by the local read that any client may send. The cost does not depend on the number
+/// of watches, and no watch waits for an answer.
 /// </summary>
 /// <param name="hasTotalOrder">
 /// If false, there is no revision to compare, and a zone that is cut off as a whole keeps its watchers.
@@ -23,8 +23,8 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
     private long _round;
 
     /// <summary>The highest revision that a peer has reported in this round, and in the one before.</summary>
-    private long _reported;
-    private long _reportedBefore;
+    private long _highestRevision;
+    private long _previousHighestRevision;
 
     /// <summary>Whether watchers should move to another replica.</summary>
     public bool IsStale { get; private set; }
@@ -42,8 +42,8 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
             || (!hasTotalOrder && ReachesMajority(member => member.Zone == context.Self.Zone));
 
         // A replica with a stalled disk reaches its peers, but cannot follow them into another epoch.
-        IsStale = revision < _reportedBefore || !hasQuorum || context.IsDiskStalled;
-        (_round, _reportedBefore, _reported) = (_round + 1, _reported, 0);
+        IsStale = revision < _previousHighestRevision || !hasQuorum || context.IsDiskStalled;
+        (_round, _previousHighestRevision, _highestRevision) = (_round + 1, _highestRevision, 0);
 
         var body = new WireWriter();
         body.Raw(hasTotalOrder ? StoreRequest.Mark : []);
@@ -76,7 +76,8 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
                 _answeredIn[reader.Sequence - 1] = _round;
                 if (hasTotalOrder && reader.Status == CommandStatus.Done)
                 {
-                    _reported = Math.Max(_reported, StoreResultReader.Read(new GetStoreStatus(), reader.Body).Revision);
+                    _highestRevision =
+                        Math.Max(_highestRevision, StoreResultReader.Read(new GetStoreStatus(), reader.Body).Revision);
                 }
             }
         }

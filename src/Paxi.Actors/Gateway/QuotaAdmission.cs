@@ -12,8 +12,9 @@ namespace Paxi.Actors.Gateway;
 /// <summary>
 /// Refuses writes for which the fullest replica has no room. It runs before the log, so a command's effect never
 /// depends on the memory of a replica. Only the gateway that the client contacted decides, and only once for each
-/// attempt. A client that has made a single attempt therefore knows that a refused write had no effect. Locks
-/// continue from the <see cref="LockReserve"/>. The <see cref="ClusterDisks"/> limit writes in the same way.
+/// attempt. A client that has made a single attempt therefore knows that a refused write had no effect. Locks keep
+/// working in a full store by using the <see cref="LockReserve"/>. The <see cref="ClusterDisks"/> limit writes in the
+/// same way.
 /// </summary>
 /// <remarks>
 /// The limit is approximate. Simultaneous bursts at N gateways can take N times the remaining room, and just after all

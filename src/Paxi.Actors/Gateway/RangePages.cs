@@ -10,10 +10,11 @@ internal static class RangePages
     /// <summary>Builds a page from this replica's report alone; null if it lacks the state of a key.</summary>
     public static WireWriter? Local(RangeReport report)
     {
-        var (page, claims) = (Begin(), report.Claims);
+        var (page, claims) = (BeginPage(), report.Claims);
         for (var index = 0; index < claims.Count;)
         {
-            // A later log is that of the replica's zone, which is ahead of the copy in the log of all zones.
+            // A key may be in two logs. The later one is that of the replica's zone, which is ahead of the copy in the
+            // log of all zones.
             var (key, state) = (claims[index].Key, default(byte[]));
             for (; index < claims.Count && claims[index].Key == key; index++)
             {
@@ -27,32 +28,32 @@ internal static class RangePages
                 return null;
             }
 
-            Add(page, key, state);
+            AddKey(page, key, state);
         }
 
-        return End(page, report.Next);
+        return EndPage(page, report.Next);
     }
 
     /// <summary>Builds a page from the answers of a quorum, by the rules in RangeMessages.cs.</summary>
     /// <param name="answers">The answers of a phase-1 quorum of every log.</param>
     public static WireWriter Complete(IReadOnlyList<RangeAnswer> answers, IReadOnlyList<QuorumSystem> logs, int limit)
     {
-        var (page, room, next) = (Begin(), new PageRoom(limit), answers.Min(static answer => answer.Next));
+        var (page, room, next) = (BeginPage(), new PageRoom(limit), answers.Min(static answer => answer.Next));
         var cursors = new int[answers.Count];
         var claims = new List<(ReplicaId From, KeyClaim Claim)>();
         while (TakeSmallest(answers, cursors, claims) is { } key && (next is null || key < next))
         {
             if (room.IsFull)
             {
-                return End(page, key);
+                return EndPage(page, key);
             }
 
-            var state = Agreed(claims, logs);
-            Add(page, key, state);
+            var state = AgreedState(claims, logs);
+            AddKey(page, key, state);
             room.Take(key, state);
         }
 
-        return End(page, next);
+        return EndPage(page, next);
     }
 
     /// <summary>Takes the smallest remaining key, and fills the list with all reports of it.</summary>
@@ -84,7 +85,7 @@ internal static class RangePages
     }
 
     /// <summary>The state on which a phase-1 quorum of one log agrees; null if there is none.</summary>
-    private static byte[]? Agreed(List<(ReplicaId From, KeyClaim Claim)> claims, IReadOnlyList<QuorumSystem> logs)
+    private static byte[]? AgreedState(List<(ReplicaId From, KeyClaim Claim)> claims, IReadOnlyList<QuorumSystem> logs)
     {
         foreach (var (_, candidate) in claims)
         {
@@ -125,7 +126,7 @@ internal static class RangePages
         return reader.VarUInt();
     }
 
-    private static WireWriter Begin()
+    private static WireWriter BeginPage()
     {
         // A result begins with the store's revision, which is 0 without a total order.
         var page = new WireWriter();
@@ -133,7 +134,7 @@ internal static class RangePages
         return page;
     }
 
-    private static void Add(WireWriter page, ObjectKey key, byte[]? state)
+    private static void AddKey(WireWriter page, ObjectKey key, byte[]? state)
     {
         if (state is not [])
         {
@@ -144,7 +145,7 @@ internal static class RangePages
         }
     }
 
-    private static WireWriter End(WireWriter page, ObjectKey? next)
+    private static WireWriter EndPage(WireWriter page, ObjectKey? next)
     {
         page.Bool(false);
         page.Bool(next is not null);

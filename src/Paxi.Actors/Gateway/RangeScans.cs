@@ -100,14 +100,14 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         var now = _clock.MonotonicClock;
         foreach (var page in _running.Concat(_waiting).Where(page => page.Deadline <= now).ToArray())
         {
-            Refuse(page.Caller, Obstacle(page));
+            Refuse(page.Caller, DescribeTimeout(page));
             _running.Remove(page);
             _waiting.Remove(page);
         }
 
         foreach (var page in _running.Where(page => now - page.AskedAt >= RetryInterval))
         {
-            Ask(page);
+            QueryReplicas(page);
         }
 
         StartWaiting();
@@ -132,7 +132,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
             local += page.IsLocal ? 1 : 0;
             _waiting.RemoveAt(index);
             _running.Add(page);
-            Ask(page);
+            QueryReplicas(page);
         }
 
         if (_running.Count > 0 && !gateway.Timers.IsTimerActive(Due.Instance))
@@ -142,13 +142,13 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     }
 
     /// <summary>Queries the replicas that have not answered.</summary>
-    private void Ask(Page page)
+    private void QueryReplicas(Page page)
     {
         page.AskedAt = _clock.MonotonicClock;
         page.Query ??= Query(page.Scan, page.IsLocal);
 
         // Without a cluster ID, an answer could come from another cluster.
-        foreach (var voter in page.IsLocal || context.Epoch.Identity is null ? [] : Silent(page))
+        foreach (var voter in page.IsLocal || context.Epoch.Identity is null ? [] : SilentVoters(page))
         {
             context.Links.Send(voter, new RangeQuestion(context.Self, page.Id, page.Scan));
         }
@@ -207,25 +207,25 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     private void Answer(Page page, WireWriter result)
     {
         result.Bool(context.StoreMonitor?.Level >= FeatureLevel.PerKey);
-        End(page, result.WrittenSpan);
+        CompleteScan(page, result.WrittenSpan);
     }
 
-    private void End(Page page, ReadOnlySpan<byte> result)
+    private void CompleteScan(Page page, ReadOnlySpan<byte> result)
     {
         Reply(page.Caller, CommandStatus.Done, result);
         _running.Remove(page);
         StartWaiting();
     }
 
-    private IEnumerable<ReplicaId> Silent(Page page) =>
+    private IEnumerable<ReplicaId> SilentVoters(Page page) =>
         context.Members.Where(voter => voter != context.Self && !page.HasAnswerOf(voter));
 
-    private string Obstacle(Page page) =>
+    private string DescribeTimeout(Page page) =>
         page.IsLocal || !page.HasAnswerOf(context.Self)
             ? $"the scan timed out at replica {context.Self}: "
                 + $"{page.Refusal ?? $"it is {FailureMarkers.Overloaded}"}; retry later"
             : $"{FailureMarkers.ScanWithoutQuorum}, and there is no answer from "
-                + $"{string.Join(", ", Silent(page))} (down or out of reach)";
+                + $"{string.Join(", ", SilentVoters(page))} (down or out of reach)";
 
     private void Refuse(Caller caller, string reason) =>
         Reply(caller, CommandStatus.Refused, Encoding.UTF8.GetBytes(reason));

@@ -10,9 +10,9 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// Admits a <see cref="StoreCommand"/> only if the protocol supports it and the voters have agreed on its feature level
-/// (<see cref="FeatureNegotiation"/>). Timers and replies for the gateway's own commands go to
-/// <see cref="StoreMaintenance"/>.
+/// The gateway's admission filter for the key-value store. It admits a <see cref="StoreCommand"/> only if the protocol
+/// supports it and the voters have agreed on its feature level (<see cref="FeatureNegotiation"/>). Timers and replies
+/// for the gateway's own commands go to <see cref="StoreMaintenance"/>.
 /// </summary>
 /// <param name="actor">The gateway's actor context.</param>
 internal sealed class StoreAdmission(
@@ -27,7 +27,7 @@ internal sealed class StoreAdmission(
     private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
 
     /// <summary>The levels for which commands have waited since the queue was last empty.</summary>
-    private readonly SortedSet<FeatureLevel> _awaited = [];
+    private readonly SortedSet<FeatureLevel> _awaitedLevels = [];
 
     public override IEnumerable<KeyValuePair<string, string>> Status
     {
@@ -78,7 +78,7 @@ internal sealed class StoreAdmission(
         var countsKeys = _features.CountsKeys;
         while (reader.NextCommand())
         {
-            if (IsGated(reader.Body.Span) || (countsKeys && IsPlainWrite(reader.Body.Span)))
+            if (IsStoreCommand(reader.Body.Span) || (countsKeys && IsPlainWrite(reader.Body.Span)))
             {
                 Sort(batch, mayWait: HasRoom);
                 return;
@@ -97,7 +97,7 @@ internal sealed class StoreAdmission(
             LevelAgreement.Take(note);
             if (note.Level <= FeatureLevel.Supported && LevelAgreement.IsGiven(note.Level))
             {
-                Release(TimeSpan.MaxValue);
+                ReleaseWaiting(TimeSpan.MaxValue);
                 Maintenance.ResumeTrimming();
             }
         }
@@ -115,8 +115,8 @@ internal sealed class StoreAdmission(
         }
         else
         {
-            Release(Time.MonotonicClock);
-            Ask();
+            ReleaseWaiting(Time.MonotonicClock);
+            AskVoters();
         }
     }
 
@@ -125,7 +125,7 @@ internal sealed class StoreAdmission(
     public override void FollowQuota(long bytes) => Maintenance.FollowQuota(bytes);
 
     /// <summary>Answers the waiting commands.</summary>
-    public override void Interrupt() => Release(TimeSpan.MaxValue);
+    public override void Interrupt() => ReleaseWaiting(TimeSpan.MaxValue);
 
     private static bool IsPlainWrite(ReadOnlySpan<byte> body) => !body.IsEmpty && (KeyValueOperation)body[0]
         is KeyValueOperation.Set or KeyValueOperation.Delete or KeyValueOperation.CompareAndSet
@@ -137,27 +137,27 @@ internal sealed class StoreAdmission(
         : $"a key must be UTF-8, a transaction has at most {StoreLimits.Parts} conditions and operations, and there is "
             + "no bulk delete";
 
-    private bool IsGated(ReadOnlySpan<byte> body) =>
+    private bool IsStoreCommand(ReadOnlySpan<byte> body) =>
         StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && _features.IsStore);
 
     private bool IsKeyRetention(StoreCode code) =>
         protocol.Promises.LimitsVersions && code is StoreCode.GetRetention or StoreCode.SetRetention;
 
-    private void Ask()
+    private void AskVoters()
     {
         if (!HasWaiting || gateway.Timers.IsTimerActive(StoreSignal.AskDue))
         {
             return;
         }
 
-        foreach (var level in _awaited)
+        foreach (var level in _awaitedLevels)
         {
             LevelAgreement.Ask(level);
         }
 
-        if (_awaited.All(LevelAgreement.IsGiven))
+        if (_awaitedLevels.All(LevelAgreement.IsGiven))
         {
-            Release(TimeSpan.MaxValue);
+            ReleaseWaiting(TimeSpan.MaxValue);
         }
         else
         {
@@ -166,7 +166,7 @@ internal sealed class StoreAdmission(
     }
 
     /// <summary>Admits or refuses the blocks whose deadline is at or before the given time.</summary>
-    private void Release(TimeSpan until)
+    private void ReleaseWaiting(TimeSpan until)
     {
         while (TakeWaiting(until) is { } batch)
         {
@@ -175,7 +175,7 @@ internal sealed class StoreAdmission(
 
         if (!HasWaiting)
         {
-            _awaited.Clear();
+            _awaitedLevels.Clear();
         }
     }
 
@@ -189,20 +189,20 @@ internal sealed class StoreAdmission(
             ? new(Route.Pass, StoreBodies.Keyed(body.Span, _features.Floor))
             : Classify(batch, body, mayWait)))
         {
-            Ask();
+            AskVoters();
         }
     }
 
     private Verdict Classify(IncomingBatch batch, ReadOnlyMemory<byte> body, bool mayWait)
     {
-        if (!IsGated(body.Span))
+        if (!IsStoreCommand(body.Span))
         {
             return new(Route.Pass, body);
         }
 
-        if (WhyNever(batch, body) is { } never)
+        if (FindPermanentRefusal(batch, body) is { } refusal)
         {
-            return new(Route.Refuse, never, CommandStatus.Invalid);
+            return new(Route.Refuse, refusal, CommandStatus.Invalid);
         }
 
         var command = (StoreRequest.IsOne(body.Span) ? StoreRequest.CommandOf(body) : body).Span;
@@ -221,13 +221,13 @@ internal sealed class StoreAdmission(
         var level = LevelNeededBy(code, command);
         if (LevelAgreement.IsGiven(level))
         {
-            return new(Route.Pass, Admitted(body));
+            return new(Route.Pass, ToLogForm(body));
         }
 
         // Reading the retention must not raise the feature level, which needs every voter.
         if (batch.Mode == ReadMode.Any && code == StoreCode.GetRetention)
         {
-            return new(Route.ReadHere, Admitted(body));
+            return new(Route.ReadHere, ToLogForm(body));
         }
 
         if (code == StoreCode.GetRetention && level == FeatureLevel.WriteLimits)
@@ -247,14 +247,14 @@ internal sealed class StoreAdmission(
 
         if (mayWait)
         {
-            _awaited.Add(level);
+            _awaitedLevels.Add(level);
             return new(Route.Wait, body);
         }
 
         // A status does not need revisions, but it may enter the log only when their level is agreed. This
         // replica's state may be stale, which only this read mode allows.
         return batch.Mode == ReadMode.Any && code == StoreCode.Status
-            ? new(Route.ReadHere, Admitted(body))
+            ? new(Route.ReadHere, ToLogForm(body))
             : new(Route.Refuse, StoreRefusals.Body(StoreFault.NotBegun, LevelAgreement.Obstacle(level)));
     }
 
@@ -281,7 +281,7 @@ internal sealed class StoreAdmission(
     }
 
     /// <summary>The reason why every gateway refuses the command permanently; null if there is none.</summary>
-    private byte[]? WhyNever(IncomingBatch batch, ReadOnlyMemory<byte> body)
+    private byte[]? FindPermanentRefusal(IncomingBatch batch, ReadOnlyMemory<byte> body)
     {
         if (!_features.IsStore)
         {
@@ -349,7 +349,7 @@ internal sealed class StoreAdmission(
     }
 
     /// <summary>The command in the form that the store receives. It is never longer than the request.</summary>
-    private ReadOnlyMemory<byte> Admitted(ReadOnlyMemory<byte> body)
+    private ReadOnlyMemory<byte> ToLogForm(ReadOnlyMemory<byte> body)
     {
         if (!StoreRequest.IsOne(body.Span))
         {

@@ -14,6 +14,7 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
     private readonly string _revisions = context.Settings.GetString("store.revisions");
     private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
 
+    /// <summary>The configured revision floor: a lower bound for revisions where each key has its own.</summary>
     public long Floor { get; } = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
 
     public bool AreOff => _revisions == "off";

@@ -8,8 +8,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// Proposes the store's maintenance commands: enabling revisions, ticks, the expiry of keys, and trimming old versions.
-/// Until one of those is needed, it has no timer and sends nothing.
+/// Proposes the store's maintenance commands: enabling revisions, the ticks that expire leases, the expiry of keys, and
+/// trimming old versions. Until one of those is needed, it has no timer and sends nothing.
 /// </summary>
 /// <param name="self">The gateway.</param>
 /// <param name="pass">Receives a block on its way to the log.</param>
@@ -17,19 +17,19 @@ internal sealed class StoreMaintenance(
     ReplicaContext context, IProtocol protocol, StoreFeatures features, IWithTimers gateway, IActorRef self,
     ITimeProvider time, ILoggingAdapter log, Action<IncomingBatch> pass)
 {
-    private static readonly TimeSpan BeginDelay = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan BeginInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan EnableDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly TimeSpan _startedAt = time.MonotonicClock;
     private readonly bool _hasTotalOrder = protocol.Promises.OneLog;
-    private LeaseClock? _clock;
+    private LeaseClock? _leaseClock;
     private KeyExpirer[]? _expirers;
     private long _quotaBytes = long.MaxValue;
     private ReplicaId? _leader;
     private TimeSpan _nextAsk;
     private bool _hasWarnedOfLevel;
 
-    public bool IsTicking => _clock is { IsTicking: true };
+    public bool IsTicking => _leaseClock is { IsTicking: true };
 
     /// <summary>
     /// Whether to enable per-key revisions now. An upgraded cluster may lack that level, and a zone that is later cut
@@ -61,12 +61,12 @@ internal sealed class StoreMaintenance(
             StartExpiry();
         }
 
-        FollowStore();
+        UpdateLeaseClock();
         CheckVersions();
         if ((features.BeginAtStart || NeedsKeyRevisions)
             && context.StoreMonitor is not null && protocol.Promises.Transactions)
         {
-            gateway.Timers.StartPeriodicTimer(StoreSignal.BeginDue, StoreSignal.BeginDue, BeginDelay, BeginInterval);
+            gateway.Timers.StartPeriodicTimer(StoreSignal.BeginDue, StoreSignal.BeginDue, EnableDelay, RetryInterval);
         }
     }
 
@@ -92,15 +92,15 @@ internal sealed class StoreMaintenance(
         }
         else if (signal == StoreSignal.Ticked)
         {
-            FollowStore();
+            UpdateLeaseClock();
         }
         else if (signal == StoreSignal.TickDue)
         {
-            _clock!.Propose();
+            _leaseClock!.Propose();
         }
         else if (signal == StoreSignal.BeginDue)
         {
-            Begin();
+            EnableRevisions();
         }
         else if (signal == StoreSignal.PeerHasWriteLimits)
         {
@@ -136,7 +136,7 @@ internal sealed class StoreMaintenance(
     {
         if (leader == context.Self && _leader != leader)
         {
-            _clock?.Lead();
+            _leaseClock?.Lead();
         }
 
         _leader = leader;
@@ -166,7 +166,10 @@ internal sealed class StoreMaintenance(
         }
     }
 
-    /// <summary>Enabling the limits ends the rollback, which is justified only if it keeps writes possible.</summary>
+    /// <summary>
+    /// Enabling the write limits makes a rollback of the upgrade impossible, which is justified only if it keeps writes
+    /// possible.
+    /// </summary>
     private bool IsFillingWithVersions(StoreMonitor monitor)
     {
         var fill = new ReplicaFill(context.Self, context.Usage.Bytes, _quotaBytes);
@@ -187,7 +190,7 @@ internal sealed class StoreMaintenance(
     {
         if (time.MonotonicClock >= _nextAsk && features.Agrees && HasClusterId)
         {
-            _nextAsk = time.MonotonicClock + BeginInterval;
+            _nextAsk = time.MonotonicClock + RetryInterval;
             LevelAgreement.Ask(FeatureLevel.WriteLimits);
         }
     }
@@ -213,7 +216,7 @@ internal sealed class StoreMaintenance(
                 LevelAgreement.Ask(FeatureLevel.Revisions);
             }
 
-            gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, BeginInterval);
+            gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, RetryInterval);
             return;
         }
 
@@ -238,7 +241,7 @@ internal sealed class StoreMaintenance(
         }
     }
 
-    private void FollowStore()
+    private void UpdateLeaseClock()
     {
         if (!_hasTotalOrder || context.StoreMonitor is not { } monitor || context.Quorums.IndexOf(context.Self) < 0)
         {
@@ -246,14 +249,14 @@ internal sealed class StoreMaintenance(
         }
 
         var notification = monitor.Read(self);
-        _clock ??= notification.Leases > 0 ? new LeaseClock(context, WakeClock, time, Session, _startedAt) : null;
-        _clock?.Follow(notification, isFirst: (_leader ?? context.Members[0]) == context.Self);
+        _leaseClock ??= notification.Leases > 0 ? new LeaseClock(context, WakeClock, time, Session, _startedAt) : null;
+        _leaseClock?.Follow(notification, isFirst: (_leader ?? context.Members[0]) == context.Self);
     }
 
     private void WakeClock(TimeSpan after) =>
         gateway.Timers.StartSingleTimer(StoreSignal.TickDue, StoreSignal.TickDue, after);
 
-    private void Begin()
+    private void EnableRevisions()
     {
         if (NeedsKeyRevisions && features.IsStore)
         {

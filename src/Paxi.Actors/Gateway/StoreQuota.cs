@@ -6,9 +6,10 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Gateway;
 
-// The overhead of a key in the protocols for study: vpaxos and wankeeper count 96 bytes, the key's sessions, and 256
-// bytes in each log that knows the key, and all but the 96 bytes remain after a delete. abd counts about 220 bytes, and
-// keeps a tombstone until that is removed. dynamo counts about 280 bytes, which remain after a delete.
+// The overhead of a key in the protocols that are meant for study, not for production: vpaxos and wankeeper count 96
+// bytes, the key's sessions, and 256 bytes in each log that knows the key, and all but the 96 bytes remain after a
+// delete. abd counts about 220 bytes, and keeps a tombstone until that is removed. dynamo counts about 280 bytes, which
+// remain after a delete.
 
 /// <summary>The size of the key-value store at which replicas refuse writes (docs/operations/capacity.md).</summary>
 /// <remarks>

@@ -4,7 +4,7 @@ namespace Paxi.Actors.Gateway;
 /// <param name="haveSameData">Whether every replica stores every key once.</param>
 internal sealed class UsageReports(bool haveSameData)
 {
-    /// <summary>A report counts for this many ticks, so a replica that is down does not block writes.</summary>
+    /// <summary>A report counts for this many quota intervals, so a replica that is down blocks no writes.</summary>
     public const int Lifetime = 12;
 
     private readonly Dictionary<ReplicaId, Report> _reports = [];
@@ -28,10 +28,10 @@ internal sealed class UsageReports(bool haveSameData)
     /// <param name="own">The current usage of this replica, which is newer than its report.</param>
     public ReplicaFill Fullest(ReplicaFill own)
     {
-        var fullest = Counted(own);
+        var fullest = AdjustForLag(own);
         foreach (var (replica, report) in _reports)
         {
-            if (replica != own.Replica && Counted(report.Fill) is var fill && fill.FreeBytes < fullest.FreeBytes)
+            if (replica != own.Replica && AdjustForLag(report.Fill) is var fill && fill.FreeBytes < fullest.FreeBytes)
             {
                 fullest = fill;
             }
@@ -62,7 +62,7 @@ internal sealed class UsageReports(bool haveSameData)
     /// A replica whose usage stays above that of the majority has not executed their deletes. It counts with the usage
     /// that it will have when it catches up.
     /// </summary>
-    private ReplicaFill Counted(ReplicaFill fill) =>
+    private ReplicaFill AdjustForLag(ReplicaFill fill) =>
         fill.UsedBytes > _medianBytes && _tick - UnchangedSince(fill) > Lifetime
             ? fill with { UsedBytes = _medianBytes }
             : fill;

@@ -7,9 +7,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// Keeps old versions from crowding out keys. When they pass their share of what this replica may hold, it proposes
-/// that share as their limit. It also proposes the steps in which the store drops the versions that are over a lowered
-/// limit. Until one of those is needed, it has no timer and sends nothing.
+/// Keeps the old versions of keys from using up the quota. When they pass their share of what this replica may hold, it
+/// proposes that share as their limit. It also proposes the steps in which the store drops the versions that are over a
+/// lowered limit. Until one of those is needed, it has no timer and sends nothing.
 /// </summary>
 /// <param name="open">Creates a dedicated session for the trim commands.</param>
 internal sealed class VersionTrimmer(

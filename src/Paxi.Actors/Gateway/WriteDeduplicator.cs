@@ -22,7 +22,8 @@ namespace Paxi.Actors.Gateway;
 internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, Random random)
 {
     /// <summary>
-    /// A client that is given a floor chooses the ID bits below this position (<see cref="SessionIds"/>).
+    /// A client that is given a floor (the lowest session ID that it may use) chooses the ID bits below this position
+    /// (<see cref="SessionIds"/>).
     /// </summary>
     private const int ClientBits = 40;
 
@@ -37,7 +38,7 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
     /// <summary>
     /// The most writes that a session tracks above its client's lowest outstanding number. Further writes do not pass.
     /// </summary>
-    private const int MaxTaken = BatchReader.MaxCommandsPerBlock;
+    private const int MaxAdmitted = BatchReader.MaxCommandsPerBlock;
 
     private readonly Dictionary<ulong, Session> _sessions = [];
 
@@ -57,13 +58,13 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
             answers.Begin(command.Session);
             if (command.Body.IsEmpty)
             {
-                Open(command, answers);
+                OpenSession(command, answers);
                 return false;
             }
 
             if (!IsOwn(command.Session) || !_sessions.TryGetValue(command.Session, out var session))
             {
-                Expire(command, answers);
+                AnswerExpired(command, answers);
                 if (!MayHaveBeenOwn(command.Session))
                 {
                     answers.Add(command.Sequence, CommandStatus.NotRepeated, default);
@@ -137,7 +138,7 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
         return count == batch.Count ? batch : batch.Part(BatchWriter.Join(blocks));
     }
 
-    private void Open(in BatchReader command, ResultBlocks answers)
+    private void OpenSession(in BatchReader command, ResultBlocks answers)
     {
         if (_sessions.Count >= MaxSessions)
         {
@@ -153,11 +154,11 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
         }
         else
         {
-            Expire(command, answers);
+            AnswerExpired(command, answers);
         }
     }
 
-    private void Expire(in BatchReader command, ResultBlocks answers)
+    private void AnswerExpired(in BatchReader command, ResultBlocks answers)
     {
         Span<byte> floor = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(floor, _floor);
@@ -184,19 +185,19 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
     /// <summary>The admitted sequence numbers, from the client's lowest outstanding one.</summary>
     private sealed class Session
     {
-        private readonly SortedSet<long> _taken = [];
+        private readonly SortedSet<long> _admitted = [];
         private long _lowest;
 
         public bool TryAdd(long lowest, long sequence)
         {
-            for (_lowest = Math.Max(_lowest, lowest); _taken.Count > 0 && _taken.Min < _lowest;)
+            for (_lowest = Math.Max(_lowest, lowest); _admitted.Count > 0 && _admitted.Min < _lowest;)
             {
-                _taken.Remove(_taken.Min);
+                _admitted.Remove(_admitted.Min);
             }
 
-            return sequence >= _lowest && _taken.Count < MaxTaken && _taken.Add(sequence);
+            return sequence >= _lowest && _admitted.Count < MaxAdmitted && _admitted.Add(sequence);
         }
 
-        public void Release(long sequence) => _taken.Remove(sequence);
+        public void Release(long sequence) => _admitted.Remove(sequence);
     }
 }

@@ -11,7 +11,10 @@ internal static class AccessMark
 {
     private const string Name = "access-control";
 
-    /// <summary>Restores <see cref="ReplicaAdmission.Completed"/> before it returns, or stores it later.</summary>
+    /// <summary>
+    /// Keeps <see cref="ReplicaAdmission.Completed"/> across restarts. If the file records it, it is restored before
+    /// the method returns. Otherwise the file is written when the admission completes.
+    /// </summary>
     public static async Task KeepCompletionAsync(
         PaxiSettings settings, ReplicaId self, ReplicaAdmission admission, Action<string> warn)
     {

@@ -3,9 +3,10 @@ using RocksDbSharp;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// Enables RocksDB's blob garbage collection only while it frees more than it writes. When enabled, every compaction
-/// rewrites the oldest quarter of the blob files, even without garbage. With a snapshot of gigabytes, that is many
-/// times what the clients write. It is also disabled while the disk has no room for the rewritten values.
+/// RocksDB stores large values in blob files. This class enables their garbage collection only while it frees more than
+/// it writes. When enabled, every compaction rewrites the oldest quarter of the blob files, even without garbage. With
+/// a snapshot of gigabytes, that is many times what the clients write. It is also disabled while the disk has no room
+/// for the rewritten values.
 /// </summary>
 /// <param name="freeBytes">Below this total size of blob files, collection is cheap and stays enabled.</param>
 /// <param name="isOn">Whether the database was opened with collection enabled.</param>

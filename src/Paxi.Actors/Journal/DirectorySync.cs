@@ -10,6 +10,7 @@ namespace Paxi.Actors.Journal;
 /// </summary>
 internal static class DirectorySync
 {
+    // The error numbers EIO, ENOSPC and EDQUOT. The last one differs between Linux and macOS.
     private const int InputOutputError = 5;
     private const int NoSpace = 28;
 

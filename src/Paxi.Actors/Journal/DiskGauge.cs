@@ -12,7 +12,7 @@ internal sealed class DiskGauge : IDisposable
     private const long BytesPerMeasurement = 512 << 10;
 
     /// <summary>With this much free space, the write-ahead logs are not worth a listing of the directory.</summary>
-    private const long AmpleBytes = 1 << 30;
+    private const long AmpleFreeBytes = 1 << 30;
 
     /// <summary>RocksDB allocates a tenth more than a write buffer for each write-ahead log.</summary>
     private const long LogBytes = (long)RocksDbTuning.WriteBufferSize / 10 * 11;
@@ -124,20 +124,20 @@ internal sealed class DiskGauge : IDisposable
             return null;
         }
 
-        var free = disk.FreeBytes - (disk.FreeBytes < AmpleBytes ? UnallocatedLogBytes(active < buffered) : 0);
+        var free = disk.FreeBytes - (disk.FreeBytes < AmpleFreeBytes ? UnallocatedLogBytes(active < buffered) : 0);
 
         // An unknown part of a buffer that is being flushed is on the disk already, and must not count twice.
-        free = Math.Clamp(LeftOf(_space) ?? 0, free - buffered, free - active);
+        free = Math.Clamp(RemainingSince(_space) ?? 0, free - buffered, free - active);
         return disk with
         {
-            FreeBytes = Math.Min(free, LeftOf(_afterWork) ?? free),
+            FreeBytes = Math.Min(free, RemainingSince(_afterWork) ?? free),
             StoredBytes = _limit.FileBytes + active,
             TableBytes = _database.Number("rocksdb.live-sst-files-size"),
             WrittenBytes = written,
             AllocatedBytes = Math.Max(0, UnflushedBytes - buffered),
         };
 
-        long? LeftOf(DiskSpace? earlier) => earlier?.FreeBytes - (written - earlier?.WrittenBytes);
+        long? RemainingSince(DiskSpace? earlier) => earlier?.FreeBytes - (written - earlier?.WrittenBytes);
     }
 
     /// <summary>

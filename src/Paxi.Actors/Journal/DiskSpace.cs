@@ -10,7 +10,8 @@ internal interface IMeasuredStore
 }
 
 /// <summary>
-/// The space on a journal's disk, and who may use it. Each kind of work leaves a part of the reserve to the next one.
+/// The space on a journal's disk, and who may use it. A reserve (<see cref="ReserveBytes"/>) keeps a nearly full disk
+/// usable for the work that frees space. Each kind of work must leave this part of the reserve free:
 /// <code>
 /// Work                                      Leaves
 /// new values, and moved blobs               the whole reserve

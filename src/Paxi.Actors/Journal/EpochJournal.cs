@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// The epoch records of a replica and their format, in the kernel's table.
+/// Reads and writes a replica's epoch (membership configuration) and related records, in table 0 of its journal.
 /// <code>
 /// "epoch"        epoch                  the newest decided epoch
 /// "epoch-vote"   number varint, promised ballot, voted ballot, 0 | 1 epoch

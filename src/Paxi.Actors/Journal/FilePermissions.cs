@@ -12,7 +12,8 @@ internal static class FilePermissions
     private const UnixFileMode OfGroup = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute;
     private const UnixFileMode Special = UnixFileMode.SetUser | UnixFileMode.SetGroup | UnixFileMode.StickyBit;
 
-    // From statx(2), whose structure is the same on all architectures.
+    // From statx(2): AT_FDCWD, STATX_UID | STATX_GID, and the size of struct statx and the offsets of stx_uid and
+    // stx_gid in 32-bit words. The structure is the same on all architectures.
     private const int CurrentDirectory = -100;
     private const uint UserAndGroup = 0x18;
     private const int StatusWords = 64;

@@ -6,6 +6,7 @@ namespace Paxi.Actors.Journal;
 /// <summary>Syncs files. It calls libc on Unix, because the methods of .NET do not report a failed fsync.</summary>
 internal static class FileSync
 {
+    // The error numbers EINTR, EINVAL and ENOTSUP. The last one differs between Linux and macOS.
     private const int Interrupted = 4;
     private const int InvalidArgument = 22;
 

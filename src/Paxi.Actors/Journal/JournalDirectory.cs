@@ -48,14 +48,14 @@ internal sealed class JournalDirectory : IDisposable
     {
         try
         {
-            var isNew = !Check(path, identity, joins, out var mismatch);
+            var isNew = !IsOwnedBy(path, identity, joins, out var mismatch);
             PrivateFiles.CreateDirectory(path);
             PrivateFiles.Restrict(path);
             var directory = new JournalDirectory(path, Lock(path));
             try
             {
                 // Check again under the lock, because another process may have initialized the directory.
-                isNew = isNew && !Check(path, identity, joins, out mismatch);
+                isNew = isNew && !IsOwnedBy(path, identity, joins, out mismatch);
                 directory.Mismatch = mismatch;
                 directory.Claim(identity, isNew);
                 return directory;
@@ -125,7 +125,7 @@ internal sealed class JournalDirectory : IDisposable
     public void Dispose() => _lock.Dispose();
 
     /// <summary>Returns true if the directory belongs to this replica, and false if it is uninitialized.</summary>
-    private static bool Check(string path, JournalIdentity identity, bool joins, out ChangedSetting? mismatch)
+    private static bool IsOwnedBy(string path, JournalIdentity identity, bool joins, out ChangedSetting? mismatch)
     {
         mismatch = null;
         if (File.Exists(path))
@@ -261,6 +261,8 @@ internal sealed class JournalDirectory : IDisposable
         File.Move(temporary, System.IO.Path.Combine(Path, IdentityFile), overwrite: true);
     }
 
-    /// <param name="IsGrid">Whether only settings differ that a placement in the journal replaces.</param>
+    /// <param name="IsGrid">
+    /// Whether only the grid's quorum settings differ, which stored placement rules replace.
+    /// </param>
     public sealed record ChangedSetting(string Error, bool IsGrid);
 }

@@ -29,11 +29,11 @@ internal static class JournalRecovery
             {
                 using var found = RocksDb.OpenReadOnly(
                     RocksDbTuning.Options().SetCreateIfMissing(false), directory.Database, false);
-                CheckManifest(directory, Read(found, directory, mark).Commits);
+                CheckManifest(directory, CheckCommits(found, directory, mark).Commits);
             }
 
             database = RocksDb.Open(options.SetCreateIfMissing(mark.Commits == 0), directory.Database);
-            var (commits, records) = Read(database, directory, mark);
+            var (commits, records) = CheckCommits(database, directory, mark);
             // RocksDB syncs its own directory, but not the parent, which has the entries "db" and "replica".
             DirectorySync.One(directory.Path);
             return (database, commits, records);
@@ -94,7 +94,8 @@ internal static class JournalRecovery
         : ParseCommits(stored) ?? throw new JournalException(
             $"{directory.Database}: the record of commits is damaged: its checksum does not match");
 
-    private static (ulong Commits, ulong Records) Read(RocksDb database, JournalDirectory directory, SyncedMark mark)
+    private static (ulong Commits, ulong Records) CheckCommits(
+        RocksDb database, JournalDirectory directory, SyncedMark mark)
     {
         var (commits, records) = ReadCommits(database, directory);
         if (commits < mark.Commits)

@@ -36,7 +36,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
     /// </summary>
     private readonly Lock _writing = new();
     private readonly Queue<Entry> _queue = new();
-    private readonly List<Entry> _taken = [];
+    private readonly List<Entry> _batch = [];
     private readonly List<IReadOnlyList<JournalWrite>> _writes = [];
     private readonly Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> _writeAndSync;
     private readonly Action _syncMark;
@@ -95,10 +95,10 @@ internal sealed class JournalWriter : IDisposable, IRunnable
     /// </summary>
     public void Flush()
     {
-        var isMore = !_writing.IsHeldByCurrentThread;
-        while (isMore)
+        var hasMore = !_writing.IsHeldByCurrentThread;
+        while (hasMore)
         {
-            isMore = WriteWaiting();
+            hasMore = WriteWaiting();
         }
     }
 
@@ -153,35 +153,35 @@ internal sealed class JournalWriter : IDisposable, IRunnable
     {
         lock (_writing)
         {
-            if (!Take())
+            if (!DequeueBatch())
             {
                 return false;
             }
 
-            var fault = Write();
-            foreach (var entry in _taken)
+            var fault = WriteBatch();
+            foreach (var entry in _batch)
             {
                 entry.Done(fault);
             }
 
-            _taken.Clear();
+            _batch.Clear();
             _writes.Clear();
             return true;
         }
     }
 
-    private bool Take()
+    private bool DequeueBatch()
     {
         lock (_gate)
         {
             var wasFull = _queue.Count >= MaxQueued;
             var bytes = 0L;
-            _taken.Clear();
+            _batch.Clear();
             while (_queue.Count > 0 && bytes < BytesPerWrite)
             {
                 var entry = _queue.Dequeue();
                 bytes += JournalRecord.Size(entry.Writes);
-                _taken.Add(entry);
+                _batch.Add(entry);
             }
 
             if (wasFull)
@@ -189,11 +189,11 @@ internal sealed class JournalWriter : IDisposable, IRunnable
                 Monitor.PulseAll(_gate);
             }
 
-            return _taken.Count > 0;
+            return _batch.Count > 0;
         }
     }
 
-    private JournalException? Write()
+    private JournalException? WriteBatch()
     {
         if (_fault is not null)
         {
@@ -201,7 +201,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         }
 
         _writes.Clear();
-        foreach (var entry in _taken)
+        foreach (var entry in _batch)
         {
             if (entry.Writes.Count > 0)
             {

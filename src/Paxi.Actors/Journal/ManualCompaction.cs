@@ -46,10 +46,10 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge, Journa
             }
 
             var errors = database.Number("rocksdb.background-errors");
-            var lacking = CompactWhatFits();
-            if (erases && lacking == 0 && !_isClosed)
+            var missingBytes = CompactWhatFits();
+            if (erases && missingBytes == 0 && !_isClosed)
             {
-                lacking = EraseBlobs();
+                missingBytes = EraseBlobs();
             }
 
             gauge.Measure();
@@ -58,9 +58,9 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge, Journa
                 return "the journal is closed";
             }
 
-            if (lacking > 0)
+            if (missingBytes > 0)
             {
-                return DiskSpace.Lacks(lacking, "a compaction");
+                return DiskSpace.Lacks(missingBytes, "a compaction");
             }
 
             if (database.Number("rocksdb.background-errors") > errors)
@@ -86,6 +86,8 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge, Journa
         for (var pass = 0; pass < MaxBlobPasses && !_isClosed; pass++)
         {
             var (all, garbage) = database.BlobBytes();
+
+            // Another pass runs only while more than a quarter of the bytes in blob files are garbage.
             if (4 * garbage <= all)
             {
                 break;
@@ -100,9 +102,9 @@ internal sealed class ManualCompaction(RocksDb database, DiskGauge gauge, Journa
             // Moving the oldest files makes room for the next ones. A single file may use a part of the reserve.
             var files = Math.Max(1, (space.RoomForWrites - space.TableBytes) / MaxBlobFileBytes);
             var bytes = Math.Min(files * MaxBlobFileBytes, all - garbage);
-            if (bytes + space.TableBytes - space.RoomForCompactions is > 0 and var lacking)
+            if (bytes + space.TableBytes - space.RoomForCompactions is > 0 and var missingBytes)
             {
-                return lacking;
+                return missingBytes;
             }
 
             // RocksDB rounds the number of files down.

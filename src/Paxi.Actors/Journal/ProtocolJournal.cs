@@ -4,9 +4,9 @@ using Akka.Actor;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// The journal as a protocol's roles see it. It refuses writes to the records of the kernel and of the log by throwing
-/// in the role that sends them, before anything is stored. A protocol that uses neither the kernel's log nor its
-/// snapshots may use their tables.
+/// The journal as a protocol's roles see it. It refuses writes to the records of the kernel (the code that all
+/// protocols share) and of the log by throwing in the role that sends them, before anything is stored. A protocol that
+/// uses neither the kernel's log nor its snapshots may use their tables.
 /// </summary>
 internal sealed class ProtocolJournal(IActorRef journal) : MinimalActorRef
 {

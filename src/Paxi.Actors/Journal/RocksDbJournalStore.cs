@@ -56,11 +56,11 @@ internal sealed class RocksDbJournalStore : IJournalStore, IMeasuredStore
         _directory = JournalDirectory.Open(directory, identity, joins);
 
         // RocksDB begins to compact while it opens, before the gauge can tell what fits.
-        var isTight = DiskGauge.Query(_directory.Path)?.RoomForWrites < 2 * DiskBytes();
-        var options = RocksDbTuning.Options(collectsBlobs: !isTight)
+        var isShortOfSpace = DiskGauge.Query(_directory.Path)?.RoomForWrites < 2 * DiskBytes();
+        var options = RocksDbTuning.Options(collectsBlobs: !isShortOfSpace)
             .SetLevel0FileNumCompactionTrigger(RocksDbTuning.CompactionTriggerOf(identity.Replica));
         _limit = new CompactionLimit();
-        _limit.Set(isTight ? 0 : null);
+        _limit.Set(isShortOfSpace ? 0 : null);
         _limit.ApplyTo(options);
         try
         {
@@ -77,7 +77,7 @@ internal sealed class RocksDbJournalStore : IJournalStore, IMeasuredStore
         }
 
         _gauge = new DiskGauge(_directory.Database, _database, _limit);
-        _blobs = new BlobCollection(_database, isOn: !isTight);
+        _blobs = new BlobCollection(_database, isOn: !isShortOfSpace);
         _writer = new JournalWriter($"journal {identity.Replica}", WriteAndSync, SyncMark);
         _compaction = new ManualCompaction(_database, _gauge, _writer);
         try

@@ -18,7 +18,7 @@ internal sealed class SortedPairs
     private readonly List<Block> _blocks = [];
 
     /// <summary>The head of each block's first key.</summary>
-    private readonly List<UInt128> _firsts = [];
+    private readonly List<UInt128> _firstHeads = [];
 
     public int Count { get; private set; }
 
@@ -29,7 +29,7 @@ internal sealed class SortedPairs
         if (_blocks.Count == 0)
         {
             _blocks.Add(new Block());
-            _firsts.Add(head);
+            _firstHeads.Add(head);
         }
 
         var number = Math.Max(BlockOf(head, key), 0);
@@ -47,7 +47,7 @@ internal sealed class SortedPairs
             var kept = index == BlockSize && number == _blocks.Count - 1 ? BlockSize : BlockSize / 2;
             var added = block.Split(kept);
             _blocks.Insert(number + 1, added);
-            _firsts.Insert(number + 1, kept == BlockSize ? head : added.Pairs[0].Head);
+            _firstHeads.Insert(number + 1, kept == BlockSize ? head : added.Pairs[0].Head);
             if (index >= kept)
             {
                 (number, block, index) = (number + 1, added, index - kept);
@@ -55,7 +55,7 @@ internal sealed class SortedPairs
         }
 
         block.Insert(index, new Pair(head, key, value));
-        _firsts[number] = block.Pairs[0].Head;
+        _firstHeads[number] = block.Pairs[0].Head;
         Count++;
     }
 
@@ -130,7 +130,7 @@ internal sealed class SortedPairs
         }
         else
         {
-            _firsts[number] = block.Pairs[0].Head;
+            _firstHeads[number] = block.Pairs[0].Head;
         }
     }
 
@@ -147,17 +147,17 @@ internal sealed class SortedPairs
     private void RemoveBlock(int number)
     {
         _blocks.RemoveAt(number);
-        _firsts.RemoveAt(number);
+        _firstHeads.RemoveAt(number);
     }
 
     /// <summary>The index of the last block whose first key is at most this key; -1 if there is none.</summary>
     private int BlockOf(UInt128 head, ReadOnlySpan<byte> key)
     {
-        var (low, high) = (0, _firsts.Count);
+        var (low, high) = (0, _firstHeads.Count);
         while (low < high)
         {
             var middle = (low + high) >>> 1;
-            var first = _firsts[middle];
+            var first = _firstHeads[middle];
             var isBelow = first == head
                 ? _blocks[middle].Pairs[0].Key.AsSpan().SequenceCompareTo(key) <= 0
                 : first < head;

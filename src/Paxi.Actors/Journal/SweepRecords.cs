@@ -3,7 +3,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Journal;
 
-/// <summary>The keys that a sweep has erased, as a part of table 5.</summary>
+/// <summary>The keys that a sweep has erased, in the format of table 5 (see <see cref="SweepRecords"/>).</summary>
 /// <param name="Previous">The epoch of the sweep before it; 0 if there was none.</param>
 internal readonly record struct ErasedList(long Epoch, long Previous, ReadOnlyMemory<byte> Keys);
 
@@ -16,7 +16,7 @@ internal readonly record struct ErasedList(long Epoch, long Previous, ReadOnlyMe
 /// table 6   "next"       sessions                                the erased sessions if it does
 /// table 6   "swept"      epoch varint                            the last sweep that this journal reflects
 /// table 6   "sessions"   sessions                                the erased sessions of that sweep and all before
-/// From level 5 on:
+/// From format version (Epoch.Level) 5 on:
 /// table 6   "fetched"    epoch varint, sessions                  a peer's history is copied up to that sweep
 /// table 7   epoch u64    as in table 5                           the history: the list that this epoch has erased
 /// table 9   epoch u64    previous varint, bytes varint           the index of the history

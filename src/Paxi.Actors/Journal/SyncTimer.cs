@@ -11,11 +11,11 @@ internal sealed class SyncTimer(ITimeProvider clock)
     /// A finished commit stays recent for this multiple of its duration, which covers two rounds of four syncs. Without
     /// an expiry, one slow sync before an idle period would lengthen the next failover.
     /// </summary>
-    private const int Lifetime = 8;
+    private const int RecentMultiple = 8;
 
-    private long _beganAt = Idle;
-    private long _runsSince = Idle;
-    private long _last;
+    private long _writeStart = Idle;
+    private long _commitStart = Idle;
+    private long _lastDuration;
     private long _lastExpiresAt;
 
     /// <summary>
@@ -26,13 +26,14 @@ internal sealed class SyncTimer(ITimeProvider clock)
         get
         {
             var now = clock.MonotonicClock.Ticks;
-            var last = now < Volatile.Read(ref _lastExpiresAt) ? Volatile.Read(ref _last) : 0;
-            return TimeSpan.FromTicks(Math.Max(last, now - Volatile.Read(ref _beganAt)));
+            var last = now < Volatile.Read(ref _lastExpiresAt) ? Volatile.Read(ref _lastDuration) : 0;
+            return TimeSpan.FromTicks(Math.Max(last, now - Volatile.Read(ref _writeStart)));
         }
     }
 
     /// <summary>The age of the running commit, with or without writes; zero if there is none.</summary>
-    public TimeSpan Age => TimeSpan.FromTicks(Math.Max(0, clock.MonotonicClock.Ticks - Volatile.Read(ref _runsSince)));
+    public TimeSpan Age =>
+        TimeSpan.FromTicks(Math.Max(0, clock.MonotonicClock.Ticks - Volatile.Read(ref _commitStart)));
 
     /// <param name="hasWrites">
     /// A commit without writes usually needs no sync, so it does not count for <see cref="Current"/>. It can still
@@ -40,19 +41,19 @@ internal sealed class SyncTimer(ITimeProvider clock)
     /// </param>
     public void Begin(bool hasWrites = true)
     {
-        Volatile.Write(ref _runsSince, clock.MonotonicClock.Ticks);
-        Volatile.Write(ref _beganAt, hasWrites ? _runsSince : Idle);
+        Volatile.Write(ref _commitStart, clock.MonotonicClock.Ticks);
+        Volatile.Write(ref _writeStart, hasWrites ? _commitStart : Idle);
     }
 
     public void End()
     {
-        Volatile.Write(ref _runsSince, Idle);
-        if (_beganAt != Idle)
+        Volatile.Write(ref _commitStart, Idle);
+        if (_writeStart != Idle)
         {
             var now = clock.MonotonicClock.Ticks;
-            Volatile.Write(ref _last, now - _beganAt);
-            Volatile.Write(ref _lastExpiresAt, now + (Lifetime * _last));
-            Volatile.Write(ref _beganAt, Idle);
+            Volatile.Write(ref _lastDuration, now - _writeStart);
+            Volatile.Write(ref _lastExpiresAt, now + (RecentMultiple * _lastDuration));
+            Volatile.Write(ref _writeStart, Idle);
         }
     }
 }

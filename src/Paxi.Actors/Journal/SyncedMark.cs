@@ -13,6 +13,7 @@ namespace Paxi.Actors.Journal;
 /// </summary>
 internal sealed class SyncedMark : IDisposable
 {
+    // The layout is: commits u64, records u64, a CRC-32C of both, and padding.
     private const int Length = 32;
     private const int ChecksumOffset = 16;
     private readonly SafeFileHandle _file;

@@ -8,7 +8,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// The state of their own replica that all parts of the links read. Only the links change it.
+/// The state of the local replica, which all parts of the links share. Only the links change it.
 /// <see cref="LinksActor.StartRoles"/> describes the properties that come from that message.
 /// </summary>
 internal sealed class LocalReplica(

@@ -6,9 +6,9 @@ namespace Paxi.Actors.Links;
 // How a replica proves that it exchanges messages with a peer. No protocol uses the result.
 //
 // A replica hears a peer if it has accepted an envelope of that peer, in the same epoch, within the timeout. Settings
-// are compared only within an epoch, so other envelopes prove nothing. Each stamp says whether its sender hears the
-// receiver, which proves the other direction. Busy links carry stamps anyway. On a quiet link, such as the one between
-// two followers, each side sends an empty envelope with a stamp once a second: a keepalive.
+// are compared only within an epoch, so other envelopes prove nothing. Each stamp (EnvelopeStamp.cs) says whether its
+// sender hears the receiver, which proves the other direction. Busy links carry stamps anyway. On a quiet link, such as
+// the one between two followers, each side sends an empty envelope with a stamp once a second: a keepalive.
 
 /// <summary>The state of the link with a peer.</summary>
 internal enum ContactState

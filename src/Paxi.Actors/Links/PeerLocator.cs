@@ -11,8 +11,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// Carries out the choices of <see cref="PeerAddresses"/> on Akka.Remote: it moves addresses, probes candidates, and
-/// answers the processes that do not get a peer's traffic. Only the links call it.
+/// Finds the peers when their addresses change. It carries out the choices of <see cref="PeerAddresses"/> on
+/// Akka.Remote: it moves addresses, probes candidates, and answers the processes that do not get a peer's traffic. Only
+/// the links call it.
 /// </summary>
 internal sealed class PeerLocator
 {
@@ -95,16 +96,18 @@ internal sealed class PeerLocator
     {
         // An envelope of another cluster must change no address, and is left to the later checks. A replica without a
         // cluster ID cannot recognize another cluster, so it considers only the addresses that were suggested.
-        var (id, theirs) = (envelope.From, envelope.Cluster != 0 ? envelope.Cluster : stamp?.Cluster ?? 0);
-        var mayBeForeign = cluster != 0 ? theirs != 0 && theirs != cluster : !Addresses.AllOf(id).Contains(sender);
+        var (id, senderCluster) = (envelope.From, envelope.Cluster != 0 ? envelope.Cluster : stamp?.Cluster ?? 0);
+        var mayBeForeign = cluster != 0
+            ? senderCluster != 0 && senderCluster != cluster
+            : !Addresses.AllOf(id).Contains(sender);
         if (_guard is null || id == _self || mayBeForeign)
         {
             return true;
         }
 
-        if (stamp is not null && Addresses.JournalOf(id, stamp, envelope.Epoch, Now) is { } shown)
+        if (stamp is not null && Addresses.JournalOf(id, stamp, envelope.Epoch, Now) is { } senderJournal)
         {
-            ClusterIds.Find(_context.System)?.Processes.OnEnvelope(PeerInfo.NameOf(sender), shown);
+            ClusterIds.Find(_context.System)?.Processes.OnEnvelope(PeerInfo.NameOf(sender), senderJournal);
         }
 
         var origin = Addresses.Check(id, sender, stamp, envelope.Epoch, Now);
@@ -142,9 +145,9 @@ internal sealed class PeerLocator
 
     private void Move(ReplicaId id, Address address)
     {
-        if (_transport.Find(id) is { } before)
+        if (_transport.Find(id) is { } previousAddress)
         {
-            _log.Warning("{0} now sends to {1} at {2} instead of {3}.", _self, id, address, before);
+            _log.Warning("{0} now sends to {1} at {2} instead of {3}.", _self, id, address, previousAddress);
         }
         else
         {

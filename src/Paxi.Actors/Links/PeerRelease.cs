@@ -2,7 +2,8 @@ using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Links;
 
-// How a replica recognizes a peer that is older than da70e9b6, the oldest supported release.
+// How a replica recognizes a peer that is older than the previous release (da70e9b6), the oldest supported one. A stamp
+// is the header that some envelopes have (EnvelopeStamp.cs).
 //
 //   The peer                                                     Its messages
 //   has not yet sent a stamp that names its sender               are dropped
@@ -22,7 +23,7 @@ namespace Paxi.Actors.Links;
 /// <summary>What a replica knows about the release of one peer. Only the links call it.</summary>
 internal sealed class PeerRelease
 {
-    /// <summary>The least time between two questions, and so how often a silent peer is asked.</summary>
+    /// <summary>The least time between two requests for the ClusterInfo of a peer that does not answer.</summary>
     public static readonly TimeSpan QuestionInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>A supported peer may send many unstamped envelopes before it notices a restart.</summary>
@@ -44,7 +45,9 @@ internal sealed class PeerRelease
         Unsupported,
     }
 
-    /// <summary>The nonce of the peer's run. A peer changes its release only by starting another run.</summary>
+    /// <summary>
+    /// The nonce of the peer's run (one start of it). A peer changes its release only by starting another run.
+    /// </summary>
     public ulong? Run { get; private set; }
 
     /// <summary>Whether the peer's messages may be delivered.</summary>

@@ -7,13 +7,14 @@ using Paxi.Actors.Stamps;
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// Asks the questions of <see cref="PeerRelease"/> over Akka.Remote, and logs its refusals. Only the links call it.
+/// Finds out whether a peer's release is still supported. It requests the peer's description over Akka.Remote when
+/// <see cref="PeerRelease"/> needs it, and logs each refused peer. Only the links call it.
 /// </summary>
 /// <param name="links">Gets each <see cref="Answer"/>.</param>
 internal sealed class ReleaseCheck(
     LocalReplica local, AkkaTransport transport, ActorSystem system, IActorRef links, ILoggingAdapter log)
 {
-    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_lookupTimeout = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc cref="PeerRelease.OnUnnamedEnvelope" path="/summary"/>
     public void OnUnnamedEnvelope(PeerLink link)
@@ -47,21 +48,21 @@ internal sealed class ReleaseCheck(
         try
         {
             // A failed connection and a lack of permissions look like a missing actor, so that proves nothing.
-            var roster = await RosterLookup.FindAsync(system, address, s_timeout, default).ConfigureAwait(false);
+            var roster = await RosterLookup.FindAsync(system, address, s_lookupTimeout, default).ConfigureAwait(false);
             if (roster is null)
             {
                 return;
             }
 
             // Another replica may have taken over the address since the stamp was sent.
-            var description = await RosterLookup.DescribeAsync(roster, s_timeout, default).ConfigureAwait(false);
+            var description = await RosterLookup.DescribeAsync(roster, s_lookupTimeout, default).ConfigureAwait(false);
             if (description?.From == link.Peer)
             {
                 links.Tell(new Answer(link, run, IsSupported: description.IdClaims is not null), ActorRefs.NoSender);
             }
         }
-        catch (Exception silence)
-            when (silence is AskTimeoutException or OperationCanceledException or SchedulerException)
+        catch (Exception failure)
+            when (failure is AskTimeoutException or OperationCanceledException or SchedulerException)
         {
             // The peer is unreachable, or this actor system is terminating. A later stamp repeats the question.
         }

@@ -19,10 +19,10 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ILog
     private readonly Dictionary<Type, (IActorRef Role, bool AcceptsAnyEpoch)> _routes = [];
 
     /// <summary>The messages for the gateway that arrive between two epochs.</summary>
-    private readonly HeldMessages _held = new(MaxHeldBytes);
+    private readonly HeldMessages _heldForGateway = new(MaxHeldBytes);
 
     /// <summary>The protocol's messages of an epoch that has not begun at this replica.</summary>
-    private readonly HeldMessages _early = new(MaxEarlyBytes);
+    private readonly HeldMessages _heldForLaterEpoch = new(MaxEarlyBytes);
 
     public void Deliver(Envelope envelope)
     {
@@ -64,7 +64,7 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ILog
         {
             local.Roles.Role(KernelRoles.Gateway).Tell(message, sender);
         }
-        else if (!local.IsPaused || !_held.TryAdd(new HeldMessage(message, sender, 0, 0)))
+        else if (!local.IsPaused || !_heldForGateway.TryAdd(new HeldMessage(message, sender, 0, 0)))
         {
             counters.Missed++;
         }
@@ -74,18 +74,18 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ILog
     public void OnRolesAttached()
     {
         _routes.Clear();
-        while (_held.Count > 0)
+        while (_heldForGateway.Count > 0)
         {
-            var held = _held.Take();
+            var held = _heldForGateway.Take();
             ToGateway(held.Message, held.Sender);
         }
 
-        for (var left = _early.Count; left > 0; left--)
+        for (var left = _heldForLaterEpoch.Count; left > 0; left--)
         {
-            var early = _early.Take();
+            var early = _heldForLaterEpoch.Take();
             if (early.Epoch > local.Epoch)
             {
-                _early.TryAdd(early);
+                _heldForLaterEpoch.TryAdd(early);
             }
             else if (early.Epoch == local.Epoch && LevelFingerprint.Matches(local.Fingerprint, early.Settings)
                 && FindRole(early.Message.GetType(), isCurrentEpoch: true, out _) is { } role)
@@ -101,11 +101,11 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ILog
 
     public void OnRolesDetached()
     {
-        _held.Clear();
+        _heldForGateway.Clear();
         _routes.Clear();
         if (!local.IsPaused)
         {
-            _early.Clear();
+            _heldForLaterEpoch.Clear();
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ILog
         var isEarly = local.IsPaused
             ? envelope.Epoch >= local.Epoch
             : local.Roles is not null && envelope.Epoch > local.Epoch;
-        return isEarly && _early.TryAdd(new HeldMessage(message, null, envelope.Epoch, envelope.Settings));
+        return isEarly && _heldForLaterEpoch.TryAdd(new HeldMessage(message, null, envelope.Epoch, envelope.Settings));
     }
 
     /// <summary>Returns the role for a type, or null if that role is not running or must not get the message.</summary>

@@ -1,8 +1,8 @@
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// Records how a peer's settings differ. Two replicas with different fingerprints answer each other's stamps with their
-/// settings, so that both can name the difference.
+/// Records how a peer's settings differ. Two replicas whose fingerprints (hashes of their settings) differ send each
+/// other their settings in an <c>EnvelopeStamp</c>, so that both can name the difference.
 /// </summary>
 internal sealed class SettingsMismatch(uint fingerprint)
 {

@@ -7,7 +7,7 @@ using Paxi.Actors.Stamps;
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// Checks the stamps of incoming envelopes, and sends stamps when no message would carry them in time. A
+/// Checks the stamps of incoming envelopes, and sends stamps when no message would carry them in time. An
 /// <see cref="EnvelopeStamp"/> is a header that describes the sender's journal and logs. <see cref="DivergenceGuard"/>
 /// uses stamps to detect an old copy of a disk or a diverged log, and <see cref="PeerContacts"/> uses them as
 /// keepalives.

@@ -48,13 +48,14 @@ internal sealed class UnrelatedClusters(ReplicaId self, AkkaTransport transport)
     /// <param name="joined">The voters that have taken part in this cluster.</param>
     public bool IsUnrelated(Envelope envelope, IEnumerable<ReplicaId> joined)
     {
-        var theirs = EnvelopeStamp.TryRead(envelope.Stamp)?.Addresses ?? [];
-        return !IsIn(theirs, self) || !(IsIn(theirs, envelope.From) || joined.All(voter => IsIn(theirs, voter)));
+        var senderBook = EnvelopeStamp.TryRead(envelope.Stamp)?.Addresses ?? [];
+        return !ListsReplica(senderBook, self)
+            || !(ListsReplica(senderBook, envelope.From) || joined.All(voter => ListsReplica(senderBook, voter)));
     }
 
     private static ulong HashOf(ReplicaId id, Address address) => BinaryPrimitives.ReadUInt64LittleEndian(
         SHA256.HashData(Encoding.UTF8.GetBytes($"{id} {PeerInfo.NameOf(address)}")));
 
-    private bool IsIn(IReadOnlyList<ulong> addresses, ReplicaId id) =>
+    private bool ListsReplica(IReadOnlyList<ulong> addresses, ReplicaId id) =>
         transport.Find(id) is { } address && addresses.Contains(HashOf(id, address));
 }

@@ -71,7 +71,7 @@ internal sealed class AddressBook
         Epoch = epoch,
         InitialVoters = null,
         Deployment = epoch.Identity?.Id ?? 0,
-        Settings = SharedIn(epoch),
+        Settings = SharedSettingsIn(epoch),
     });
 
     public void Move(ReplicaId id, Address address)
@@ -110,7 +110,7 @@ internal sealed class AddressBook
     }
 
     /// <summary>Leaves out <c>grid.fz = auto</c> like any default, because some clients accept only a number.</summary>
-    private ImmutableSortedDictionary<string, string> SharedIn(Epoch epoch)
+    private ImmutableSortedDictionary<string, string> SharedSettingsIn(Epoch epoch)
     {
         var settings = _current.Settings.SetItems(AgreedSettings.ReplacedIn(epoch));
         return settings.GetValueOrDefault("grid.fz") == PlacementRule.Auto ? settings.Remove("grid.fz") : settings;
@@ -118,9 +118,9 @@ internal sealed class AddressBook
 
     private void Store(ReplicaAddress replica) =>
         _replicas[replica.Id] =
-            replica with { Rest = Reachable(replica.Rest, replica), Etcd = Reachable(replica.Etcd, replica) };
+            replica with { Rest = WithRealHost(replica.Rest, replica), Etcd = WithRealHost(replica.Etcd, replica) };
 
-    private static Uri? Reachable(Uri? served, ReplicaAddress replica) =>
+    private static Uri? WithRealHost(Uri? served, ReplicaAddress replica) =>
         served is not null && Contact.IsAny(served.Host)
             ? new UriBuilder(served) { Host = replica.Remote.Host }.Uri
             : served;

@@ -35,12 +35,12 @@ internal sealed class AddressBookActor : ReceiveActor
     private readonly IdClaims _idClaims;
 
     /// <summary>The addresses that replicas have reported for themselves, and that the links do not use yet.</summary>
-    private readonly SortedDictionary<ReplicaId, ReplicaAddress> _claimed = [];
+    private readonly SortedDictionary<ReplicaId, ReplicaAddress> _selfReported = [];
 
     /// <summary>The replicas that have asked since the last search. No seed node may lead to their addresses.</summary>
     private Address[] _askers = [];
     private IActorRef _links = ActorRefs.Nobody;
-    private uint _turn;
+    private uint _nextNode;
 
     /// <param name="save">Called with the configuration whenever it may have changed.</param>
     /// <param name="contacts">The nodes through which this one joins.</param>
@@ -57,22 +57,22 @@ internal sealed class AddressBookActor : ReceiveActor
         (_book, _save, _contacts, _clusterId) = (book, save, contacts, cluster);
         Receive<string>(static text => text == Question, _ =>
         {
-            Sender.Tell(WithOffers(book.Describe()).ToJson());
+            Sender.Tell(WithCapabilities(book.Describe()).ToJson());
             OnAsked();
         });
         Receive<byte[]>(request =>
         {
-            if (!hasRest || (request is [var code, ..] && WithOffers(book.Current).Serves((AdminOperation)code)))
+            if (!hasRest || (request is [var code, ..] && WithCapabilities(book.Current).Serves((AdminOperation)code)))
             {
                 administer?.Invoke(request, Sender);
             }
         });
-        Receive<Epoch>(epoch => Change(() => book.SetEpoch(epoch)));
-        Receive<MembershipView>(view => Change(() => book.UpdateMembers(view)));
+        Receive<Epoch>(epoch => ChangeAndSave(() => book.SetEpoch(epoch)));
+        Receive<MembershipView>(view => ChangeAndSave(() => book.UpdateMembers(view)));
         Receive<PeerMoved>(moved =>
         {
-            _claimed.Remove(moved.Id);
-            Change(() => book.Move(moved.Id, moved.Address));
+            _selfReported.Remove(moved.Id);
+            ChangeAndSave(() => book.Move(moved.Id, moved.Address));
 
             // The node need not be in Akka.Cluster, whose roles have its HTTP and etcd addresses.
             AskForBook(moved.Address);
@@ -91,7 +91,7 @@ internal sealed class AddressBookActor : ReceiveActor
             }
         });
 
-        ClusterInfo WithOffers(ClusterInfo info) => info with
+        ClusterInfo WithCapabilities(ClusterInfo info) => info with
         {
             ServesAdmin = administer is not null && !hasRest,
             ServesBackups = hasRest,
@@ -119,7 +119,7 @@ internal sealed class AddressBookActor : ReceiveActor
         }
     }
 
-    private void Change(Action change)
+    private void ChangeAndSave(Action change)
     {
         change();
         _save(_book.Current);
@@ -133,7 +133,7 @@ internal sealed class AddressBookActor : ReceiveActor
         var nodes = _contacts.Union(current.Replicas.Select(static one => one.Remote)).Except([own]).ToArray();
         if (nodes.Length > 0)
         {
-            AskForBook(nodes[_turn++ % nodes.Length]);
+            AskForBook(nodes[_nextNode++ % nodes.Length]);
         }
 
         Array.ForEach([.. _askers.Except(nodes)], AskForBook);
@@ -151,10 +151,10 @@ internal sealed class AddressBookActor : ReceiveActor
         }
 
         _askers = [.. _askers.Prepend(asker).Distinct().Take(ClusterInfo.MaxReplicas)];
-        if (_claimed.Count > 0)
+        if (_selfReported.Count > 0)
         {
             var current = _book.Current;
-            Sender.Tell((current with { Replicas = [current.Find(current.From)!, .. _claimed.Values] }).ToJson());
+            Sender.Tell((current with { Replicas = [current.Find(current.From)!, .. _selfReported.Values] }).ToJson());
         }
     }
 
@@ -186,13 +186,13 @@ internal sealed class AddressBookActor : ReceiveActor
         }
 
         var sender = info.Find(info.From)!;
-        Change(() => _book.UpdateReplica(sender));
+        ChangeAndSave(() => _book.UpdateReplica(sender));
         Suggest(info.Replicas);
-        _claimed.Remove(sender.Id);
+        _selfReported.Remove(sender.Id);
         if (sender.Id != _book.Current.From && _book.Current.Find(sender.Id)?.Remote.Equals(sender.Remote) == false
-            && _claimed.Count < ClusterInfo.MaxReplicas - 1)
+            && _selfReported.Count < ClusterInfo.MaxReplicas - 1)
         {
-            _claimed[sender.Id] = sender;
+            _selfReported[sender.Id] = sender;
         }
     }
 

@@ -30,9 +30,9 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
         try
         {
             if (new FileInfo(Path).Length <= ClusterInfo.MaxBytes
-                && ClusterInfo.Parse(File.ReadAllText(Path)) is { Epoch: not null } kept && kept.From == self.Id)
+                && ClusterInfo.Parse(File.ReadAllText(Path)) is { Epoch: not null } stored && stored.From == self.Id)
             {
-                return kept;
+                return stored;
             }
 
             warn($"{Path} is damaged, and is ignored");

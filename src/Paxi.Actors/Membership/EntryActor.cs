@@ -25,7 +25,7 @@ internal sealed class EntryActor : ReceiveActor, IWithTimers
     public const string Name = "entry";
 
     /// <summary>A node is gone after this many refused connections in a row; a starting one listens soon.</summary>
-    private const int Refusals = 3;
+    private const int RefusalsUntilGone = 3;
 
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(500);
 
@@ -33,7 +33,7 @@ internal sealed class EntryActor : ReceiveActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly ImmutableArray<Address> _seeds;
     private readonly Dictionary<Address, int> _refusals = [];
-    private ImmutableArray<Address> _asked = [];
+    private ImmutableArray<Address> _joinedSeeds = [];
     private bool _wasMember;
 
     /// <param name="seeds">The configured seed nodes if this node may form the Akka cluster; otherwise empty.</param>
@@ -78,10 +78,10 @@ internal sealed class EntryActor : ReceiveActor, IWithTimers
             _wasMember = !state.Members.IsEmpty;
         }
 
-        var asked = state.Members.IsEmpty
+        var toProbe = state.Members.IsEmpty
             ? _seeds.Skip(1)
             : BlockingMembers(state).Select(static member => member.Address);
-        var addresses = asked.ToList();
+        var addresses = toProbe.ToList();
         foreach (var known in _refusals.Keys.Except(addresses).ToList())
         {
             _refusals.Remove(known);
@@ -132,11 +132,11 @@ internal sealed class EntryActor : ReceiveActor, IWithTimers
             return;
         }
 
-        ImmutableArray<Address> there = [.. _seeds.Where((seed, index) => index == 0 || !IsGone(seed))];
-        if (!there.SequenceEqual(_asked))
+        ImmutableArray<Address> remainingSeeds = [.. _seeds.Where((seed, index) => index == 0 || !IsGone(seed))];
+        if (!remainingSeeds.SequenceEqual(_joinedSeeds))
         {
-            _asked = there;
-            _cluster.JoinSeedNodes(there);
+            _joinedSeeds = remainingSeeds;
+            _cluster.JoinSeedNodes(remainingSeeds);
         }
     }
 
@@ -146,7 +146,7 @@ internal sealed class EntryActor : ReceiveActor, IWithTimers
             ? state.Unreachable.Where(static member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting))
             : [];
 
-    private bool IsGone(Address address) => _refusals.GetValueOrDefault(address) >= Refusals;
+    private bool IsGone(Address address) => _refusals.GetValueOrDefault(address) >= RefusalsUntilGone;
 
     private sealed record Tick : INoSerializationVerificationNeeded
     {

@@ -27,11 +27,11 @@ public static class NodeRoles
     public static IReadOnlyList<string> OfEtcd(Uri? etcd) =>
         etcd is null ? [] : [EtcdPrefix + Uri.EscapeDataString(etcd.GetLeftPart(UriPartial.Authority))];
 
-    internal static string? FindRest(Member member) => FindPlace(member, RestPrefix);
+    internal static string? FindRest(Member member) => FindEndpoint(member, RestPrefix);
 
-    internal static string? FindEtcd(Member member) => FindPlace(member, EtcdPrefix);
+    internal static string? FindEtcd(Member member) => FindEndpoint(member, EtcdPrefix);
 
-    private static string? FindPlace(Member member, string prefix) =>
+    private static string? FindEndpoint(Member member, string prefix) =>
         member.Roles.FirstOrDefault(role => role.StartsWith(prefix, StringComparison.Ordinal)) is { } found
             ? Uri.UnescapeDataString(found[prefix.Length..])
             : null;
@@ -78,12 +78,12 @@ internal sealed class MembershipActor : ReceiveActor
     public MembershipActor(AkkaTransport transport, IActorRef links)
     {
         (_transport, _links) = (transport, links);
-        Receive<ClusterEvent.MemberJoined>(joined => Up(joined.Member));
-        Receive<ClusterEvent.MemberUp>(up => Up(up.Member));
-        Receive<ClusterEvent.ReachableMember>(reachable => Set(reachable.Member, true));
-        Receive<ClusterEvent.UnreachableMember>(unreachable => Set(unreachable.Member, false));
+        Receive<ClusterEvent.MemberJoined>(joined => AddOrUpdate(joined.Member));
+        Receive<ClusterEvent.MemberUp>(up => AddOrUpdate(up.Member));
+        Receive<ClusterEvent.ReachableMember>(reachable => SetReachable(reachable.Member, true));
+        Receive<ClusterEvent.UnreachableMember>(unreachable => SetReachable(unreachable.Member, false));
         Receive<ClusterEvent.MemberRemoved>(removed => Remove(removed.Member));
-        Receive<ClusterEvent.IMemberEvent>(other => Up(other.Member));
+        Receive<ClusterEvent.IMemberEvent>(other => AddOrUpdate(other.Member));
         Receive<ForeignPeer>(_ => DropForeign());
         Receive<PeerMoved>(_ => Context.System.EventStream.Publish(View()));
         Receive<MembershipQuery>(_ => Sender.Tell(View()));
@@ -103,7 +103,7 @@ internal sealed class MembershipActor : ReceiveActor
 
     protected override void PostStop() => _cluster.Unsubscribe(Self);
 
-    private void Up(Member member)
+    private void AddOrUpdate(Member member)
     {
         if (NodeRoles.Find(member) is not { } id
             || _foreign.Exists(known => known.Address.Equals(member.UniqueAddress)))
@@ -121,7 +121,7 @@ internal sealed class MembershipActor : ReceiveActor
             Etcd = NodeRoles.FindEtcd(member),
         });
         DropForeign();
-        Changed(id);
+        PublishChange(id);
         _links.Tell(new PeerSeen(id));
     }
 
@@ -137,17 +137,17 @@ internal sealed class MembershipActor : ReceiveActor
         {
             _members.Remove(member);
             _foreign.Add(member);
-            Changed(member.Id);
+            PublishChange(member.Id);
         }
     }
 
-    private void Set(Member member, bool reachable)
+    private void SetReachable(Member member, bool reachable)
     {
         if (IndexOf(member) is >= 0 and var index)
         {
             var view = _members[index] = _members[index] with { Reachable = reachable };
             _log.Info("replica {0} is {1}", view.Id, reachable ? "reachable again" : "unreachable; it stays a voter");
-            Changed(view.Id);
+            PublishChange(view.Id);
         }
     }
 
@@ -158,11 +158,11 @@ internal sealed class MembershipActor : ReceiveActor
         {
             var id = _members[index].Id;
             _members.RemoveAt(index);
-            Changed(id);
+            PublishChange(id);
         }
     }
 
-    private void Changed(ReplicaId id)
+    private void PublishChange(ReplicaId id)
     {
         var reachable = _members.Where(member => member.Id == id && member.Reachable)
             .Select(static member => member.Address.Address).ToArray();

@@ -2,7 +2,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Stamps;
 
-/// <summary>What a <see cref="EnvelopeStamp"/> says about its sender and its receiver.</summary>
+/// <summary>What an <see cref="EnvelopeStamp"/> says about its sender and its receiver.</summary>
 [Flags]
 internal enum StampFlags : byte
 {
@@ -29,7 +29,9 @@ internal enum StampFlags : byte
     /// </summary>
     CannotStore = 32,
 
-    /// <summary>Always set, because da70e9b6 reads <see cref="Hears"/> only together with this flag.</summary>
+    /// <summary>
+    /// Always set, because the previous release (da70e9b6) reads <see cref="Hears"/> only together with this flag.
+    /// </summary>
     ReportsContact = 64,
 
     /// <summary>The sender has accepted an envelope of the receiver recently (PeerContacts.cs).</summary>
@@ -52,8 +54,9 @@ internal enum HashKind : byte
 internal readonly record struct StampedHash(string Log, HashKind Kind, LogHash Hash);
 
 /// <summary>
-/// The part of an envelope in which a replica reports its history: the states of its journal, and the hashes of its
-/// logs. DivergenceGuard.cs describes the protocol.
+/// A header of an envelope in which a replica reports the history of its journal and the hashes of its logs, so that
+/// the receiver can detect an old copy of a disk or a diverged log. DivergenceGuard.cs describes the protocol, and
+/// defines run, position and lineage.
 /// </summary>
 /// <param name="Cluster">The sender's cluster ID; 0 if it has none.</param>
 /// <param name="Seen">The last position of the receiver's journal that the sender knows.</param>
@@ -83,7 +86,7 @@ internal sealed record EnvelopeStamp(
     /// <summary>Whether the sender owns no key, for health checks.</summary>
     public bool OwnsNoKeys { get; init; }
 
-    /// <summary>The serial number of the sender's release. da70e9b6 neither sends nor reads it.</summary>
+    /// <summary>The serial number of the sender's release. The previous release (da70e9b6) lacks this field.</summary>
     public int? Release { get; init; }
 
     /// <summary>

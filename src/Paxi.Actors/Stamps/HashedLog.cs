@@ -30,7 +30,10 @@ internal sealed class HashedLog(string name)
         set => _voters = value;
     }
 
-    /// <summary>The hash of the snapshot that each peer is being sent. It travels in the next stamp.</summary>
+    /// <summary>
+    /// The hash of the snapshot that each peer is being sent. The next <see cref="EnvelopeStamp"/> to that peer carries
+    /// it.
+    /// </summary>
     public ConcurrentDictionary<ReplicaId, LogHash> SnapshotsToSend { get; } = new();
 
     /// <summary>The hash of the snapshot that each peer has sent last.</summary>
@@ -45,8 +48,8 @@ internal sealed class HashedLog(string name)
 internal sealed class HashedLogs
 {
     private readonly Lock _gate = new();
-    private readonly HashSet<string> _opened = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _ambiguous = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _openedNames = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _ambiguousNames = new(StringComparer.Ordinal);
     private ImmutableArray<HashedLog> _all = [];
 
     /// <summary>The logs whose hashes are compared.</summary>
@@ -57,7 +60,7 @@ internal sealed class HashedLogs
     {
         lock (_gate)
         {
-            _opened.Clear();
+            _openedNames.Clear();
         }
     }
 
@@ -70,13 +73,13 @@ internal sealed class HashedLogs
         lock (_gate)
         {
             var log = _all.FirstOrDefault(log => log.Name == name);
-            if (!_opened.Add(name) && log is not null)
+            if (!_openedNames.Add(name) && log is not null)
             {
-                _ambiguous.Add(name);
+                _ambiguousNames.Add(name);
                 (_all, log.IsCompared) = (_all.Remove(log), false);
             }
 
-            if (_ambiguous.Contains(name))
+            if (_ambiguousNames.Contains(name))
             {
                 return new HashedLog(name);
             }

@@ -43,8 +43,8 @@ internal sealed record JournalLineage(ulong Journal, long Run, ImmutableArray<Jo
         this with { Run = Run + 1, Runs = [.. Runs.TakeLast(MaxRuns - 1), new JournalRun(nonce, Commits)] };
 
     /// <summary>
-    /// Whether the same journal was in a state that this copy has never been in. False if that cannot be determined,
-    /// because the run is no longer listed.
+    /// Whether a peer has seen this journal in a state that this copy has never been in, which makes this an old copy.
+    /// False if that cannot be determined, because the run is no longer listed.
     /// </summary>
     public bool Lacks(JournalPosition seen)
     {

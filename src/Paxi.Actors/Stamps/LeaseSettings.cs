@@ -2,7 +2,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Stamps;
 
-/// <summary>The settings under which one run of a replica grants read leases.</summary>
+/// <summary>The settings under which a replica grants read leases during one run (from a start to a stop).</summary>
 /// <remarks>
 /// Grants are not stored. After a restart, each protocol honors the leases that it may have granted, but only those
 /// that its current settings allow. Other settings may shorten or disable leases, while the holder still has the old

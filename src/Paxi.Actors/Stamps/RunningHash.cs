@@ -15,8 +15,9 @@ internal readonly record struct LogHash(long Origin, long Slot, ulong Value)
 }
 
 /// <summary>
-/// The <see cref="LogHash"/> of one log after each of its most recent slots. The hash is a sum over the entries, so a
-/// replica that does not know the first entries can take their share from a peer. Thread-safe.
+/// Keeps the <see cref="LogHash"/> of one log after each of its most recent slots, so that replicas at different slots
+/// can check that they have executed the same entries. The hash is a sum over the entries, so a replica that does not
+/// know the first entries can take their share from a peer. Thread-safe.
 /// </summary>
 internal sealed class RunningHash
 {

@@ -5,19 +5,22 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Stamps;
 
 /// <summary>
-/// A journal that records its own <see cref="JournalLineage"/>, and the last position of each peer's journal. These
-/// records go to the disk with the commits of the roles, so they cost no sync. They are in the kernel's table:
+/// Wraps a journal store so that replicas can detect a journal that was restored from a disk snapshot, or cloned, and
+/// so has forgotten votes (DivergenceGuard.cs). It records the journal's own history (<see cref="JournalLineage"/>):
+/// each run, which is one start of the replica, and the number of commits. It also records the last known state of each
+/// peer's journal (<see cref="JournalPosition"/>). These records go to the disk with the commits of the roles, so they
+/// cost no sync. They are in table 0, which protocols may not write:
 /// <code>
-/// "lineage"   lineage, address text,        written at each start; its count of commits is that of "commits"
-///             [lease settings]              a stored record may end before these
-/// "commits"   varint                        written with each commit
-/// "peers"     { replica u32, position }*
+/// "lineage"   lineage, address text,        written at each start; "commits" overrides its count of commits
+///             [lease settings]              optional: the record may end after the address
+/// "commits"   varint                        the number of commits, written with each one that counts
+/// "peers"     { replica u32, position }*    the last known position of each peer's journal
 /// "stopped"   text                          why the replica must not run on this journal
 /// </code>
 /// </summary>
 internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeasuredStore
 {
-    private const byte Table = 0;
+    private const byte KernelTable = 0;
 
     private static readonly byte[] s_lineageKey = "lineage"u8.ToArray();
     private static readonly byte[] s_commitsKey = "commits"u8.ToArray();
@@ -31,8 +34,8 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
     private string _address = "";
     private long _commits;
     private long _durableCommits;
-    private bool _havePeersChanged;
-    private bool _hasLineageChanged;
+    private bool _mustWritePeers;
+    private bool _mustWriteLineage;
 
     public bool IsVolatile => store.IsVolatile;
 
@@ -41,13 +44,22 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
     /// <summary>Why the replica must not run on this journal; null if it may.</summary>
     public string? StopReason { get; private set; }
 
-    /// <summary>The replica's previous address, while a move is not complete; otherwise null.</summary>
+    /// <summary>
+    /// The address in the journal, if the replica has started at another one and its peers have yet to record that move
+    /// (PendingMove.cs); otherwise null.
+    /// </summary>
     public string? MovedFrom { get; private set; }
 
-    /// <summary>The previous run's lease settings, until replaced. A run's first commit stores them.</summary>
+    /// <summary>
+    /// The settings under which the replica grants read leases. <see cref="Start"/> loads those of the previous run.
+    /// The caller then sets the current ones, and the run's first commit stores them.
+    /// </summary>
     public LeaseSettings? Leases { get; set; }
 
-    /// <summary>Valid once the commit that follows <see cref="Start"/> is durable.</summary>
+    /// <summary>
+    /// The history that is reported to peers. It counts only durable commits, and is valid once the commit that follows
+    /// <see cref="Start"/> is durable.
+    /// </summary>
     public JournalLineage Lineage
     {
         get
@@ -60,22 +72,22 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
     }
 
     /// <summary>Reads the records and begins a run, which the next commit stores.</summary>
-    /// <param name="mayHaveMoved">Whether a change of the address counts as a move.</param>
+    /// <param name="mayHaveMoved">Whether another address than the stored one sets <see cref="MovedFrom"/>.</param>
     /// <exception cref="JournalException">A record cannot be read.</exception>
     public void Start(ulong nonce, string address, bool mayHaveMoved)
     {
-        var before = "";
+        var storedAddress = "";
         try
         {
-            var reader = new WireReader(Find(s_lineageKey));
+            var reader = new WireReader(ReadRecord(s_lineageKey));
             if (!reader.End)
             {
-                (_lineage, before) = (JournalLineage.Read(ref reader), reader.Text());
+                (_lineage, storedAddress) = (JournalLineage.Read(ref reader), reader.Text());
                 Leases = reader.End ? null : LeaseSettings.Read(ref reader);
-                _commits = new WireReader(Find(s_commitsKey)).VarInt();
+                _commits = new WireReader(ReadRecord(s_commitsKey)).VarInt();
             }
 
-            for (reader = new WireReader(Find(s_peersKey)); !reader.End;)
+            for (reader = new WireReader(ReadRecord(s_peersKey)); !reader.End;)
             {
                 _peers[reader.Replica()] = JournalPosition.Read(ref reader);
             }
@@ -85,9 +97,9 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
             throw new JournalException($"the lineage of the journal cannot be read: {damage.Message}", damage);
         }
 
-        StopReason = Find(s_stoppedKey) is { Length: > 0 } reason ? Encoding.UTF8.GetString(reason) : null;
-        MovedFrom = mayHaveMoved && before.Length > 0 && before != address ? before : null;
-        (_address, _durablePeers, _hasLineageChanged) = (address, new(_peers), true);
+        StopReason = ReadRecord(s_stoppedKey) is { Length: > 0 } reason ? Encoding.UTF8.GetString(reason) : null;
+        MovedFrom = mayHaveMoved && storedAddress.Length > 0 && storedAddress != address ? storedAddress : null;
+        (_address, _durablePeers, _mustWriteLineage) = (address, new(_peers), true);
         _lineage = (_lineage with { Commits = _commits }).Start(nonce);
     }
 
@@ -104,7 +116,7 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
     {
         lock (_gate)
         {
-            (MovedFrom, _hasLineageChanged) = (null, true);
+            (MovedFrom, _mustWriteLineage) = (null, true);
         }
     }
 
@@ -113,7 +125,7 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
     {
         lock (_gate)
         {
-            (StopReason, _hasLineageChanged) = (reason, true);
+            (StopReason, _mustWriteLineage) = (reason, true);
         }
     }
 
@@ -122,7 +134,7 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
     {
         lock (_gate)
         {
-            _havePeersChanged = true;
+            _mustWritePeers = true;
         }
     }
 
@@ -152,17 +164,17 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
             if (!_peers.TryGetValue(peer, out var known) || !known.IsSameRun(position)
                 || known.Commits < position.Commits)
             {
-                (_peers[peer], _havePeersChanged) = (position, true);
+                (_peers[peer], _mustWritePeers) = (position, true);
             }
         }
     }
 
     public void Commit(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done)
     {
-        var all = new List<JournalWrite>(writes.Count + 2);
-        all.AddRange(writes);
-        var (number, peers) = AddOwnRecords(all);
-        store.Commit(all, fault =>
+        var allWrites = new List<JournalWrite>(writes.Count + 2);
+        allWrites.AddRange(writes);
+        var (number, peers) = AddOwnRecords(allWrites);
+        store.Commit(allWrites, fault =>
         {
             if (fault is null)
             {
@@ -189,34 +201,35 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
     {
         lock (_gate)
         {
-            if (_hasLineageChanged)
+            if (_mustWriteLineage)
             {
                 var writer = new WireWriter();
                 _lineage.Write(writer);
                 writer.Text(MovedFrom ?? _address);
                 Leases?.Write(writer);
-                writes.Add(JournalWrite.Put(Table, s_lineageKey, writer.WrittenMemory));
+                writes.Add(JournalWrite.Put(KernelTable, s_lineageKey, writer.WrittenMemory));
                 if (StopReason is { } reason)
                 {
-                    writes.Add(JournalWrite.Put(Table, s_stoppedKey, Encoding.UTF8.GetBytes(reason)));
+                    writes.Add(JournalWrite.Put(KernelTable, s_stoppedKey, Encoding.UTF8.GetBytes(reason)));
                 }
             }
 
-            // Positions alone do not count as a commit, or two idle replicas would keep changing each other's.
+            // A commit that stores only the peers' positions does not count. Otherwise two idle replicas would advance
+            // each other's positions forever.
             if (writes.Count > 0)
             {
                 var writer = new WireWriter(16);
                 writer.VarInt(++_commits);
-                writes.Add(JournalWrite.Put(Table, s_commitsKey, writer.WrittenMemory));
+                writes.Add(JournalWrite.Put(KernelTable, s_commitsKey, writer.WrittenMemory));
             }
 
-            var peers = _havePeersChanged ? new Dictionary<ReplicaId, JournalPosition>(_peers) : null;
+            var peers = _mustWritePeers ? new Dictionary<ReplicaId, JournalPosition>(_peers) : null;
             if (peers is not null)
             {
                 writes.Add(PeersRecord());
             }
 
-            (_hasLineageChanged, _havePeersChanged) = (false, false);
+            (_mustWriteLineage, _mustWritePeers) = (false, false);
             return (_commits, peers);
         }
     }
@@ -230,13 +243,13 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore, IMeas
             position.Write(writer);
         }
 
-        return JournalWrite.Put(Table, s_peersKey, writer.WrittenMemory);
+        return JournalWrite.Put(KernelTable, s_peersKey, writer.WrittenMemory);
     }
 
-    /// <summary>Empty if there is no such record.</summary>
-    private byte[] Find(byte[] key)
+    /// <summary>The value of a record; empty if there is no such record.</summary>
+    private byte[] ReadRecord(byte[] key)
     {
-        byte[] next = [.. key, 0];
-        return store.ReadRange(Table, key, next, waits: true).FirstOrDefault().Value ?? [];
+        byte[] nextKey = [.. key, 0];
+        return store.ReadRange(KernelTable, key, nextKey, waits: true).FirstOrDefault().Value ?? [];
     }
 }

@@ -7,8 +7,8 @@ namespace Paxi.Actors.Epochs;
 /// <remarks>
 /// Two clusters arise if a replica with an outdated configuration file bootstraps one beside its former peers, or if a
 /// file lists replicas that each bootstrapped their own. They ignore each other's messages, but both would serve, and
-/// clients may take them for one. So a replica that learns of another cluster surveys its peers, and
-/// <see cref="ForeignPeers"/> then decides whether it stops.
+/// clients may take them for one. So a replica that learns of another cluster asks all its peers for their cluster IDs
+/// (a survey), and <see cref="ForeignPeers"/> then decides whether it stops.
 /// </remarks>
 /// <param name="configured">The voters that the configuration lists.</param>
 internal sealed class ClusterIdConflicts(
@@ -68,7 +68,7 @@ internal sealed class ClusterIdConflicts(
             }
 
             // The other cluster may be gone, or replicas of this one may have come back.
-            Resolve();
+            SuspendOrResume();
         }
     }
 
@@ -162,18 +162,18 @@ internal sealed class ClusterIdConflicts(
 
         _surveyStart = null;
         _unanswered.Clear();
-        Resolve();
+        SuspendOrResume();
         return true;
     }
 
-    private void Resolve()
+    private void SuspendOrResume()
     {
         var epoch = state.Current;
         var present = journals.Identities.Count(IsMemberOfOwnCluster) + (epoch.Members.Contains(state.Self) ? 1 : 0);
         var earlier = foreignPeers.FindEarlier(epoch, journal.Summary);
         if ((earlier ?? foreignPeers.FindLarger(epoch, present)) is { } foreignPeer)
         {
-            Yield(foreignPeer, isEarlier: earlier is not null);
+            SuspendFor(foreignPeer, isEarlier: earlier is not null);
             return;
         }
 
@@ -194,12 +194,12 @@ internal sealed class ClusterIdConflicts(
         peer.From != state.Self && peer.Voters > 0 && peer.Deployment == (state.Current.Identity?.Id ?? 0)
         && !foreignPeers.Contains(peer.From);
 
-    private void Yield(EpochIdentity foreignPeer, bool isEarlier)
+    private void SuspendFor(EpochIdentity foreignPeer, bool isEarlier)
     {
-        var known = (foreignPeer.Deployment, isEarlier, foreignPeers.SummaryOf(foreignPeer.From) is not null);
-        if (_yieldsTo != known)
+        var denial = (foreignPeer.Deployment, isEarlier, foreignPeers.SummaryOf(foreignPeer.From) is not null);
+        if (_yieldsTo != denial)
         {
-            _yieldsTo = known;
+            _yieldsTo = denial;
             roles.Deny(isEarlier ? Report(foreignPeer).BootstrappedWithoutPeer : Report(foreignPeer).PeerIsLarger);
         }
     }

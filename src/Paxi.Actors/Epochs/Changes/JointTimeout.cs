@@ -1,15 +1,16 @@
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Decides when a joint epoch has lasted too long. Every member does this, because the replica that drives the change
-/// may fail. They need not agree: a rollback is always safe, and consensus chooses between it and the completion.
+/// Decides when a joint epoch (the middle step of a membership change, with the old and the new voters) has lasted too
+/// long and must be rolled back. Every member does this, because the replica that drives the change may fail. They need
+/// not agree: a rollback is always safe, and consensus chooses between it and the completion.
 /// </summary>
 internal sealed class JointTimeout(IEpochHost host, IEpochState state, EpochOptions options, MembershipRules rules)
 {
     /// <summary>The last epoch that became durable, and when. After a restart, the time counts from there.</summary>
     private (long Number, TimeSpan At) _entered = (state.Number, host.Now);
 
-    private TimeSpan? _advancedAt;
+    private TimeSpan? _syncProgressAt;
     private TimeSpan? _resumedAt;
     private TimeSpan _lastInterval = host.Now;
 
@@ -17,20 +18,20 @@ internal sealed class JointTimeout(IEpochHost host, IEpochState state, EpochOpti
         && host.Now - _entered.At >= For(epoch.Generation.PendingLoss) && Extension is null;
 
     /// <summary>
-    /// How much longer the joint epoch waits for a copy that advances; null if there is none. A rollback would make the
-    /// next attempt read all keys again.
+    /// How much longer the joint epoch waits because a voter is making progress in copying the state, or because this
+    /// member was paused; null if neither applies. A rollback would make the next attempt read all keys again.
     /// </summary>
-    public TimeSpan? Extension => _advancedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } rest
+    public TimeSpan? Extension => _syncProgressAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } timeLeft
         && rules.AreNewVotersHeardSince(host.Now - (options.ChangeTimeout / 2))
-            ? rest
-            : RestAfterPause;
+            ? timeLeft
+            : TimeLeftAfterPause;
 
     /// <summary>
     /// A member that was paused, or loaded its journal, has missed the reports of progress. Its timeout therefore
     /// starts again, as after a restart.
     /// </summary>
-    private TimeSpan? RestAfterPause =>
-        ResumedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } rest ? rest : null;
+    private TimeSpan? TimeLeftAfterPause =>
+        ResumedAt + options.ChangeTimeout - host.Now is { Ticks: > 0 } timeLeft ? timeLeft : null;
 
     /// <summary>The end of the last pause. Other messages may be handled before the overdue interval.</summary>
     private TimeSpan? ResumedAt =>
@@ -51,7 +52,7 @@ internal sealed class JointTimeout(IEpochHost host, IEpochState state, EpochOpti
     {
         if (!state.Current.IsJoint || state.Current.Voters.Contains(replica))
         {
-            _advancedAt = host.Now;
+            _syncProgressAt = host.Now;
         }
     }
 }

@@ -6,8 +6,9 @@ using static Paxi.Actors.Epochs.ChangePhase;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Drives one change of the voters or of the placement at a time: into the joint epoch, and from there to the new
-/// configuration or back to the old.
+/// Drives one change of the voters or of the placement (the quorums of each key prefix) at a time: into the joint
+/// epoch, which needs quorums of both configurations (EpochMessages.cs), and from there to the new configuration or
+/// back to the old.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -68,7 +69,8 @@ internal sealed class MembershipChanger(
 
         if (state.IsVoter && placement == epoch.PlacementBefore && epoch.Voters.SequenceEqual(epoch.Before))
         {
-            RollBack(Await(other => reply(OutcomeOfRollback(other, placement))), "the earlier rules were requested");
+            RollBack(
+                AwaitChange(other => reply(OutcomeOfRollback(other, placement))), "the earlier rules were requested");
             return true;
         }
 
@@ -107,7 +109,7 @@ internal sealed class MembershipChanger(
         if (isMember && isInOtherChange && CanRollBack(epoch))
         {
             // That change may wait for the lost zone until its timeout.
-            var other = Await(ended => _ = ended.Outcome == ChangeOutcome.Unknown
+            var other = AwaitChange(ended => _ = ended.Outcome == ChangeOutcome.Unknown
                 ? Refuse(reply, $"another change must end first: {ended.Reason}")
                 : TryBegin(request, reply));
             RollBack(other, $"zone {request.Zone} is being removed as lost");
@@ -171,15 +173,15 @@ internal sealed class MembershipChanger(
         return change.Phase switch
         {
             // The new voters may need a long time to catch up, and other voters may fail in the meantime.
-            CatchingUp or Probing => inSync.NextEpoch() ?? Prepare(change),
+            CatchingUp or Probing => inSync.NextEpoch() ?? ProposalIfReady(change),
             Proposed proposed => Proposal(change, proposed.Identity),
             _ => null,
         };
     }
 
     /// <summary>
-    /// Only a joint epoch waits for a copy that advances. Before it, a timeout loses nothing, and lets other changes
-    /// take their turn.
+    /// Handles the timeout of the change. Only a joint epoch is extended while a voter makes progress in copying the
+    /// state. Before it, a timeout loses nothing, and lets other changes take their turn.
     /// </summary>
     /// <returns>Whether a rollback must be proposed. The reply then follows with the next epoch.</returns>
     public bool OnTimer()
@@ -221,7 +223,7 @@ internal sealed class MembershipChanger(
     {
         if (_change is { } change)
         {
-            Stop();
+            EndChange();
             change.Reply(ChangeEnded.Unknown(state.Current, reason));
         }
     }
@@ -363,8 +365,9 @@ internal sealed class MembershipChanger(
     }
 
     /// <summary>
-    /// Plans the change again after an epoch that kept the voters, such as the end of a sweep. The probe continues,
-    /// because sweeps may follow each other faster than it can establish that a zone is silent.
+    /// Plans the change again after an epoch that kept the voters, such as the end of a sweep (the erasure of deleted
+    /// keys). The probe continues, because sweeps may follow each other faster than it can establish that a zone is
+    /// silent.
     /// </summary>
     private void StartOver(RunningChange change)
     {
@@ -392,7 +395,7 @@ internal sealed class MembershipChanger(
     }
 
     /// <summary>Waits for the running change. Without one, it drives the change of the current joint epoch.</summary>
-    private RunningChange Await(Action<ChangeEnded> waiter)
+    private RunningChange AwaitChange(Action<ChangeEnded> waiter)
     {
         if (_change is { } running)
         {
@@ -429,7 +432,7 @@ internal sealed class MembershipChanger(
     }
 
     /// <returns>The joint epoch if it may be proposed now.</returns>
-    private Epoch? Prepare(RunningChange change)
+    private Epoch? ProposalIfReady(RunningChange change)
     {
         if (readiness.Check(change, out var error))
         {
@@ -469,18 +472,18 @@ internal sealed class MembershipChanger(
 
     private void Complete(RunningChange change)
     {
-        Stop();
+        EndChange();
         var outcome = ChangeEnded.Done(state.Current);
         removal.WhenConfirmed(() => change.Reply(outcome));
     }
 
     private void Fail(RunningChange change, string reason)
     {
-        Stop();
+        EndChange();
         Refuse(change.Reply, reason);
     }
 
-    private void Stop()
+    private void EndChange()
     {
         _change = null;
         host.CancelTimer(Timer);

@@ -3,7 +3,10 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The conditions under which a change of the voters or of the placement may begin and end.</summary>
+/// <summary>
+/// The conditions under which a change of the voters or of the placement (the quorums of each key prefix) may begin and
+/// end. A change passes through a joint epoch, which has the old and the new voters (EpochMessages.cs).
+/// </summary>
 /// <param name="quorumsOf">The protocol's quorums for a set of voters.</param>
 internal sealed class MembershipRules(
     IEpochHost host, IEpochState state, EpochOptions options, Func<ImmutableArray<ReplicaId>, QuorumSystem> quorumsOf,
@@ -85,7 +88,7 @@ internal sealed class MembershipRules(
                 + (prefix.Length == 0 ? "" : $" for the prefix \"{prefix}\"");
         }
 
-        if (WithoutPhase1(joint, reachable)
+        if (GroupsWithoutPhase1(joint, reachable)
                 .FirstOrDefault(group => group.Quorums.IsPhase2Quorum(group.Quorums.SetOf(reachable))) is { } working)
         {
             var keys = working.Prefix.Length == 0 ? "the keys without a rule" : $"the prefix \"{working.Prefix}\"";
@@ -112,7 +115,7 @@ internal sealed class MembershipRules(
 
     /// <summary>Whether one more reachable replica could make <see cref="CheckQuorums"/> refuse the change.</summary>
     public bool ReliesOnSilence(Epoch joint, ImmutableArray<ReplicaId> reachable) =>
-        joint.Generation.PendingLoss is not null || WithoutPhase1(joint, reachable).Any();
+        joint.Generation.PendingLoss is not null || GroupsWithoutPhase1(joint, reachable).Any();
 
     /// <summary>
     /// Whether this is a new voter that has not reported its journal, or that it is synced in the current epoch. If the
@@ -176,7 +179,7 @@ internal sealed class MembershipRules(
             : null;
 
     /// <summary>The keys that could get no new owner. A request that changes nothing needs no epoch.</summary>
-    private IEnumerable<KeyGroup> WithoutPhase1(Epoch joint, ImmutableArray<ReplicaId> reachable) =>
+    private IEnumerable<KeyGroup> GroupsWithoutPhase1(Epoch joint, ImmutableArray<ReplicaId> reachable) =>
         joint.Placement == joint.PlacementBefore && joint.Voters.SequenceEqual(joint.Before)
         && joint.Generation == state.Current.Generation
             ? []

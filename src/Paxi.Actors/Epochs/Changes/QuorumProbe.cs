@@ -24,8 +24,8 @@ internal sealed class QuorumProbe(
     private TimeSpan? _failingSince;
     private TimeSpan? _probedAt;
 
-    /// <summary>The start of the change for which the probe has last succeeded.</summary>
-    private TimeSpan? _passedFor;
+    /// <summary>The start time of the change for which the probe has last succeeded.</summary>
+    private TimeSpan? _passedChangeStart;
 
     /// <summary>This is at least half a heartbeat interval, because the answers are rate-limited.</summary>
     private TimeSpan Interval => options.HeartbeatInterval / 2 > s_minInterval ? options.HeartbeatInterval / 2 : s_minInterval;
@@ -55,11 +55,11 @@ internal sealed class QuorumProbe(
         var obstacle = rules.CheckQuorums(joint, reachable);
 
         // Only its silence during all attempts shows that a zone is lost, or that a prefix has stopped already.
-        var awaitsSilence = rules.ReliesOnSilence(joint, reachable) && _passedFor != since
+        var awaitsSilence = rules.ReliesOnSilence(joint, reachable) && _passedChangeStart != since
             && !(host.Now - _failingSince >= Attempts * Interval);
         if (obstacle is null && !awaitsSilence)
         {
-            (_failingSince, _passedFor) = (null, since);
+            (_failingSince, _passedChangeStart) = (null, since);
             host.CancelTimer(Timer);
             return true;
         }

@@ -14,28 +14,28 @@ internal sealed record RaiseFloors(long Revision, long Fence) : INoSerialization
 }
 
 /// <summary>
-/// Plans the epoch that raises the floors. It changes no quorum and no stored key, so it needs no joint epoch. Owners
-/// keep their keys (RetainedOwners.cs). A probe first checks that the quorums are reachable, so that a request that
-/// cannot complete is refused with a reason.
+/// Plans the epoch that raises the floors, which are the lower bounds for new revisions and fencing tokens. It changes
+/// no quorum and no stored key, so it needs no joint epoch. Owners keep their keys (RetainedOwners.cs). A probe first
+/// checks that the quorums are reachable, so that a request that cannot complete is refused with a reason.
 /// </summary>
 internal sealed class FloorRaising(IEpochHost host, IEpochState state, QuorumProbe probe)
 {
     /// <summary>A request that found no quorum must not cause an epoch long after its sender has given up.</summary>
-    private static readonly TimeSpan s_lifetime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_requestLifetime = TimeSpan.FromSeconds(10);
 
     private (RaiseFloors Floors, TimeSpan Until)? _request;
-    private TimeSpan _since;
+    private TimeSpan _probeStartedAt;
     private string? _obstacle;
 
     public ChangeEnded OnRequest(RaiseFloors request)
     {
         if (_request is not var (floors, until) || floors != request || host.Now > until)
         {
-            (_since, _obstacle) = (host.Now, null);
+            (_probeStartedAt, _obstacle) = (host.Now, null);
             probe.Stop();
         }
 
-        _request = (request, host.Now + s_lifetime);
+        _request = (request, host.Now + s_requestLifetime);
         return _obstacle is null
             ? ChangeEnded.Unknown(state.Current, "requested")
             : ChangeEnded.Refused(state.Current, _obstacle);
@@ -72,7 +72,7 @@ internal sealed class FloorRaising(IEpochHost host, IEpochState state, QuorumPro
     private bool PassesProbe(KeyGeneration raised)
     {
         var change = state.Current.ToJoint(state.Current.Voters) with { Generation = raised };
-        var passes = probe.Check(change, _since, out var error);
+        var passes = probe.Check(change, _probeStartedAt, out var error);
         if (passes || error is not null)
         {
             _obstacle = error;

@@ -3,11 +3,11 @@ using Paxi.Actors.Journal;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// A sweep erases a list of deleted keys between two epochs (SweepMessages.cs). This class copies the lists that the
-/// replica has missed, before it adopts a later epoch as a member. Its roles keep serving meanwhile. Peers repeat that
-/// epoch while this replica is behind, which causes the retries. A non-member copies the lists that are kept for absent
-/// voters before it reports that it is synced, because the joint epoch may serve nothing without it. So every member
-/// that reports an epoch can provide its lists.
+/// Copies the key lists of the sweeps that this replica has missed. A sweep erases a list of deleted keys between two
+/// epochs (SweepMessages.cs). A member copies the lists before it adopts a later epoch, and its roles keep serving
+/// meanwhile. Peers repeat that epoch while this replica is behind, which causes the retries. A non-member copies the
+/// lists that are kept for absent voters before it reports that it is synced, because the joint epoch may serve nothing
+/// without it. So every member that reports an epoch can provide its lists.
 /// </summary>
 internal sealed class MissedSweeps(
     IEpochHost host, IEpochState state, EpochOptions options, IJournalStore store, RoleControl roles)
@@ -15,7 +15,7 @@ internal sealed class MissedSweeps(
     /// <summary>A page ends with the list that exceeds this size.</summary>
     private const int PageBytes = 1 << 20;
 
-    private const int MaxDoublings = 4;
+    private const int MaxTimeoutDoublings = 4;
 
     private Copy? _copy;
     private ReplicaId? _lastSource;
@@ -72,7 +72,7 @@ internal sealed class MissedSweeps(
             var after = IsMember
                 ? Math.Max(SweepRecords.ReadSwept(store), SweepRecords.ReadFetched(store).Epoch)
                 : SweepRecords.ReadIndex(store, 0, epoch.Number).LastOrDefault().Previous;
-            Ask(new Copy(state.Number, epoch, after, peer, host.Now, Doublings: 0));
+            RequestPage(new Copy(state.Number, epoch, after, peer, host.Now, Doublings: 0));
             return;
         }
 
@@ -80,7 +80,7 @@ internal sealed class MissedSweeps(
         _copy = copy = epoch.Number > copy.Epoch.Number ? copy with { Epoch = epoch } : copy;
         if (host.Now - copy.AskedAt >= options.RetransmitInterval * ((peer == copy.Peer ? 2 : 1) << copy.Doublings))
         {
-            Ask(copy with { Peer = peer, Doublings = Math.Min(copy.Doublings + 1, MaxDoublings) });
+            RequestPage(copy with { Peer = peer, Doublings = Math.Min(copy.Doublings + 1, MaxTimeoutDoublings) });
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class MissedSweeps(
 
         if (page.Sessions.IsEmpty || page.UpTo < copy.Epoch.Generation.SweptEpoch)
         {
-            Ask(copy);
+            RequestPage(copy);
             return null;
         }
 
@@ -185,7 +185,7 @@ internal sealed class MissedSweeps(
     private bool IsOutdated(Copy copy) =>
         IsMember && (copy.BeganIn != state.Number || copy.After < SweepRecords.ReadSwept(store));
 
-    private void Ask(Copy copy)
+    private void RequestPage(Copy copy)
     {
         _copy = copy with { AskedAt = host.Now };
         host.Send(copy.Peer, new HistoryRequest(state.Self, copy.After, copy.Epoch.Generation.SweptEpoch));

@@ -10,8 +10,9 @@ internal sealed record FinishUpgrade : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// Raises the format version (<see cref="Epoch.Level"/>) on request, once every voter supports it, and then has the
-/// gateway enable the store's write limits.
+/// Implements <c>paxi upgrade finish</c>, after which no rollback is possible. It raises the format version
+/// (<see cref="Epoch.Level"/>) on request, once every voter supports it, and then has the gateway enable the store's
+/// write limits.
 /// </summary>
 /// <remarks>
 /// Only answers after the request count, because a voter may have been rolled back. One epoch is enough, because the
@@ -54,7 +55,7 @@ internal sealed class UpgradeFinisher(
         var (epoch, unconfirmed) = (state.Current, Unconfirmed(request).ToList());
         if (HasLevel)
         {
-            Enable(request as Enabling ?? new Enabling(request.Reply, request.Since, NextDeadline));
+            EnableLimits(request as Enabling ?? new Enabling(request.Reply, request.Since, NextDeadline));
         }
         else if (request is Asking && IsConfirmed(request))
         {
@@ -108,7 +109,7 @@ internal sealed class UpgradeFinisher(
         return state.IsVoter ? null : ChangeEnded.Refused(epoch, $"{state.Self} has no vote; ask a voter");
     }
 
-    private void Enable(Enabling request)
+    private void EnableLimits(Enabling request)
     {
         _request = request;
         if (host.Now < request.Deadline + (TimeoutIntervals * options.HeartbeatInterval))
@@ -125,7 +126,10 @@ internal sealed class UpgradeFinisher(
         state is { IsNew: false, IsVoter: true, Current: { IsJoint: false, Identity: not null } }
         && !Unconfirmed(request).Any();
 
-    /// <summary>A voter must also have stored the last sweep, because no list is kept for it below level 5.</summary>
+    /// <summary>
+    /// A voter must also have stored the last sweep (the erasure of deleted keys), because no list is kept for it below
+    /// level 5.
+    /// </summary>
     private IEnumerable<ReplicaId> Unconfirmed(Request request) =>
         state.Current.Voters.Where(voter => (journals.LevelOf(voter, request.Since) ?? 0) < options.SupportedLevel
             || (voter != state.Self && peers.NumberOf(voter) < state.Current.Generation.SweptEpoch));

@@ -83,7 +83,7 @@ namespace Paxi.Actors.Epochs;
 //   ... in which it votes with this journal      It starts.
 //   ... in which it is a voter without journal   It has never voted. The voters decide an epoch that lists its journal.
 //   ... in which it votes with another journal   It has lost that journal, and keeps waiting. With --join, or with a
-//                                                journal in memory, it sends a AdmitJournal. A voter then removes its
+//                                                journal in memory, it sends an AdmitJournal. A voter then removes its
 //                                                old vote and adds a new one, by two membership changes.
 //
 // A journal that holds an epoch never adopts an epoch of another cluster, even after it has lost its vote. If two
@@ -156,7 +156,7 @@ internal sealed record EpochIdentity(ReplicaId From, ulong Deployment, ulong Jou
 /// </summary>
 internal sealed record AdmitJournal(ReplicaId From, ulong Journal) : IWireMessage;
 
-/// <summary>Explains in one line why a <see cref="AdmitJournal"/> cannot be granted now.</summary>
+/// <summary>Explains in one line why an <see cref="AdmitJournal"/> cannot be granted now.</summary>
 internal sealed record AdmissionRefusal(ReplicaId From, string Reason) : IWireMessage;
 
 /// <summary>

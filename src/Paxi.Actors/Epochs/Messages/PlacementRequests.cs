@@ -17,6 +17,6 @@ internal sealed record PlacementRequest : INoSerializationVerificationNeeded
 /// <summary>A complete epoch. Unlike an <see cref="EpochView"/>, it includes the placement.</summary>
 internal sealed record PlacementAnswer(Epoch Epoch) : INoSerializationVerificationNeeded
 {
-    /// <summary>Whether the revision floor also applies to existing keys. The command of da70e9b6 reads it.</summary>
+    /// <summary>Whether the revision floor covers existing keys. The previous release (da70e9b6) reads it.</summary>
     public bool RaisesExistingKeys { get; init; }
 }

@@ -4,8 +4,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// The sender can enter an epoch with a placement. Replicas only answer it, because da70e9b6 asks every voter before
-/// it proposes the first placement. The tags of the messages that are registered after it depend on its tag.
+/// The sender can enter an epoch with a placement. Replicas only answer it, because the previous release (da70e9b6)
+/// asks every voter before it proposes the first placement. The tags of the messages that are registered after it
+/// depend on its tag.
 /// </summary>
 internal sealed record PlacementSupported(ReplicaId From, bool WantsReply) : IWireMessage
 {

@@ -11,7 +11,10 @@ internal sealed class MemberJournals(
 
     private readonly SortedDictionary<ReplicaId, Report> _reports = [];
 
-    /// <summary>A level counts only for the identity that follows it, because a peer may be downgraded.</summary>
+    /// <summary>
+    /// The format version that each peer has announced. It counts only for the <see cref="EpochIdentity"/> that follows
+    /// it, because a peer may be downgraded.
+    /// </summary>
     private readonly Dictionary<ReplicaId, int> _announcedLevels = [];
 
     /// <summary>The last identity that each peer has reported, however old it is.</summary>

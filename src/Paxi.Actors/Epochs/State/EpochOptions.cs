@@ -64,7 +64,7 @@ internal sealed record EpochOptions
     {
         const int MinHeartbeats = 4;
         var options = Create(paxi);
-        if (leavesOutAfter is not { } silence)
+        if (leavesOutAfter is not { } silenceTimeout)
         {
             return options;
         }
@@ -73,10 +73,10 @@ internal sealed record EpochOptions
         var drift = paxi.GetLong("lease.max-drift") / 1e6;
         return options with
         {
-            LeavesOutAfter = silence,
-            HeartbeatInterval = options.HeartbeatInterval < silence / MinHeartbeats
+            LeavesOutAfter = silenceTimeout,
+            HeartbeatInterval = options.HeartbeatInterval < silenceTimeout / MinHeartbeats
                 ? options.HeartbeatInterval
-                : silence / MinHeartbeats,
+                : silenceTimeout / MinHeartbeats,
             LeaseDuration = lease,
             LeaseTerm = lease * ((1 - drift) / (1 + drift)),
             LeaseInterval = paxi.GetTimeSpan("heartbeat-interval"),

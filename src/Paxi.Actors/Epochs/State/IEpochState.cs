@@ -29,7 +29,7 @@ internal interface IEpochState
     /// </summary>
     Epoch? Held { get; }
 
-    /// <summary>Whether this replica takes part in no epoch.</summary>
+    /// <summary>Whether this replica has adopted no epoch yet, or another journal has taken its vote.</summary>
     bool IsNew { get; }
 
     /// <summary>The number of the newest epoch in which this replica takes part; 0 while it is new.</summary>

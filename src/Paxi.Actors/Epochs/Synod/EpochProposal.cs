@@ -13,7 +13,7 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
 {
     private VoteSet _promises;
     private VoteSet _votes;
-    private Ballot _highest;
+    private Ballot _highestVoted;
 
     public Ballot Ballot => ballot;
 
@@ -33,9 +33,9 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
             return false;
         }
 
-        if (promise.Vote is { } vote && vote.Number == Number && promise.Voted > _highest)
+        if (promise.Vote is { } vote && vote.Number == Number && promise.Voted > _highestVoted)
         {
-            (_highest, Value) = (promise.Voted, vote);
+            (_highestVoted, Value) = (promise.Voted, vote);
         }
 
         _promises = _promises.With(member);

@@ -15,8 +15,8 @@ internal sealed class EpochProposer(
     private const int MaxDoublings = 2;
 
     private EpochProposal? _proposal;
-    private Ballot _highest = acceptor.Vote.Promised;
-    private int _doublings;
+    private Ballot _highestBallot = acceptor.Vote.Promised;
+    private int _timeoutDoublings;
 
     /// <summary>Whether a proposal is running or scheduled.</summary>
     public bool IsBusy => _proposal is not null || host.IsTimerActive(Timer);
@@ -32,18 +32,18 @@ internal sealed class EpochProposer(
             EpochInvariants.Check(state.Current, wanted);
         }
 
-        _highest = Ballot.Max(_highest, acceptor.Vote.Promised).Next(state.Self);
+        _highestBallot = Ballot.Max(_highestBallot, acceptor.Vote.Promised).Next(state.Self);
 
         // ClusterBootstrap.cs explains why the first epoch needs every voter.
         var quorums = state.IsNew ? QuorumSystem.All(state.Current.Voters) : state.Majority;
-        _proposal = new EpochProposal(_highest, wanted, quorums);
-        host.Send(state.Current.Members, new EpochPrepare(state.Self, wanted.Number, _highest));
+        _proposal = new EpochProposal(_highestBallot, wanted, quorums);
+        host.Send(state.Current.Members, new EpochPrepare(state.Self, wanted.Number, _highestBallot));
 
         // The jitter separates dueling proposers, and the doubling gives answers over slow links time to arrive.
         var jitter = 1 + random.NextDouble();
-        var timeout = (jitter * options.RetransmitInterval * (1 << _doublings)) + (2 * jitter * diskAllowance());
+        var timeout = (jitter * options.RetransmitInterval * (1 << _timeoutDoublings)) + (2 * jitter * diskAllowance());
         host.StartTimer(Timer, ProposalDue.Instance, timeout);
-        _doublings = Math.Min(_doublings + 1, MaxDoublings);
+        _timeoutDoublings = Math.Min(_timeoutDoublings + 1, MaxDoublings);
     }
 
     /// <summary>Schedules <see cref="ProposalDue"/> late enough that another replica can propose first.</summary>
@@ -60,12 +60,12 @@ internal sealed class EpochProposer(
 
     public void OnNewEpoch()
     {
-        (_highest, _doublings) = (Ballot.Zero, 0);
+        (_highestBallot, _timeoutDoublings) = (Ballot.Zero, 0);
         Abandon();
     }
 
     /// <summary>Records another proposer's ballot for the next epoch.</summary>
-    public void Observe(Ballot ballot) => _highest = Ballot.Max(_highest, ballot);
+    public void Observe(Ballot ballot) => _highestBallot = Ballot.Max(_highestBallot, ballot);
 
     public void OnPromise(EpochPromise promise)
     {
