@@ -1,6 +1,9 @@
 namespace Paxi.Actors.CustomStateMachines;
 
-/// <summary>The latest hashes of a custom state machine, and the mismatches with peers. Thread-safe.</summary>
+/// <summary>
+/// Keeps the latest state hashes of a custom state machine, so that they can be compared when a peer's arrive, and
+/// remembers the mismatches. Thread-safe.
+/// </summary>
 internal sealed class HashHistory
 {
     /// <summary>The number of hashes that are kept for lagging peers.</summary>
@@ -16,7 +19,7 @@ internal sealed class HashHistory
     private const int MaxHashesOfDifference = 16;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<HashPoint, (ulong Hash, long Number)> _own = [];
+    private readonly Dictionary<HashPoint, (ulong Hash, long Number)> _localHashes = [];
     private readonly SortedDictionary<ReplicaId, Peer> _peers = [];
     private Queue<HashPoint> _order = new();
     private long _number;
@@ -28,14 +31,14 @@ internal sealed class HashHistory
     {
         lock (_lock)
         {
-            if (_own.TryAdd(point, (hash, ++_number)))
+            if (_localHashes.TryAdd(point, (hash, ++_number)))
             {
                 _order.Enqueue(point);
             }
 
             if (_order.Count > MaxRetained)
             {
-                _own.Remove(_order.Dequeue());
+                _localHashes.Remove(_order.Dequeue());
             }
         }
     }
@@ -45,7 +48,7 @@ internal sealed class HashHistory
     {
         lock (_lock)
         {
-            _order = new Queue<HashPoint>(_order.Where(point => point.Name != log || !_own.Remove(point)));
+            _order = new Queue<HashPoint>(_order.Where(point => point.Name != log || !_localHashes.Remove(point)));
             _peers.Clear();
         }
     }
@@ -54,7 +57,7 @@ internal sealed class HashHistory
     {
         lock (_lock)
         {
-            return [.. _order.TakeLast(MaxSent).Select(point => new StateHash(point, _own[point].Hash))];
+            return [.. _order.TakeLast(MaxSent).Select(point => new StateHash(point, _localHashes[point].Hash))];
         }
     }
 
@@ -75,10 +78,10 @@ internal sealed class HashHistory
 
             foreach (var (point, hash) in hashes)
             {
-                if (_own.TryGetValue(point, out var own) && peer.IsFirst(own.Number))
+                if (_localHashes.TryGetValue(point, out var own) && peer.TryMarkCompared(own.Number))
                 {
                     compared++;
-                    if (peer.Note(new StateHash(point, hash), own.Number, isEqual: own.Hash == hash))
+                    if (peer.RecordComparison(new StateHash(point, hash), own.Number, isEqual: own.Hash == hash))
                     {
                         found.Add(point);
                     }
@@ -146,7 +149,7 @@ internal sealed class HashHistory
 
         public List<Difference> Differences { get; } = [];
 
-        public bool IsFirst(long number)
+        public bool TryMarkCompared(long number)
         {
             var isFirst = _compared[number % MaxRetained] != number;
             _compared[number % MaxRetained] = number;
@@ -154,7 +157,7 @@ internal sealed class HashHistory
         }
 
         /// <returns>Whether that is a new difference.</returns>
-        public bool Note(StateHash hash, long number, bool isEqual)
+        public bool RecordComparison(StateHash hash, long number, bool isEqual)
         {
             var difference = Differences.Find(
                 known => known.Point.IsObject == hash.Point.IsObject && known.Point.Name == hash.Point.Name);

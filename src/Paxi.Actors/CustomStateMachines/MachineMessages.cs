@@ -44,7 +44,8 @@ internal readonly record struct StateHash(HashPoint Point, ulong Hash);
 
 /// <param name="Start">
 /// Identifies this start of the sender, and invalidates the hashes sent under another value. Its upper half is
-/// <see cref="ReportsMark"/> if the sender answers a <see cref="RefusalQuery"/>, which is where da70e9b6 reads it.
+/// <see cref="ReportsMark"/> if the sender answers a <see cref="RefusalQuery"/>, because the previous release
+/// (da70e9b6) reads it there.
 /// </param>
 /// <param name="Version">The version of the sender's state machine.</param>
 /// <param name="InUse">As <see cref="MachineMonitor.InUse"/>.</param>
@@ -54,9 +55,12 @@ internal sealed record MachineHeartbeat(
     ReplicaId From, ulong Start, int Version, int InUse, bool Asks, IReadOnlyList<StateHash> Hashes)
     : IWireMessage
 {
+    /// <summary>"Refu" in ASCII.</summary>
     public const uint ReportsMark = 0x5265_6675;
 
     private const byte Tag = 6;
+
+    /// <summary>Two 8-byte numbers, and at least one byte each for the flag, the name and the position.</summary>
     private const int MinHashBytes = 19;
 
     public bool Reports => Start >> 32 == ReportsMark;

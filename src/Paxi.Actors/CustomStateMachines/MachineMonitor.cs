@@ -16,13 +16,13 @@ namespace Paxi.Actors.CustomStateMachines;
 internal sealed class MachineMonitor(
     IStateMachine inspector, TimeSpan compareInterval, ulong start, Func<TimeSpan> clock)
 {
-    /// <summary>Twice the longest heartbeat interval.</summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(2);
+    /// <summary>A peer counts as absent after twice the longest heartbeat interval.</summary>
+    private static readonly TimeSpan PresenceTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<ReplicaId, (int Version, bool Reports, TimeSpan At)> _peers = new();
-    private readonly ConcurrentDictionary<object, string> _full = new();
-    private readonly TimeSpan _since = clock();
-    private readonly Lock _raising = new();
+    private readonly ConcurrentDictionary<object, string> _fullStates = new();
+    private readonly TimeSpan _createdAt = clock();
+    private readonly Lock _inUseLock = new();
     private int _withdrawals;
     private volatile string? _objection;
 
@@ -50,7 +50,7 @@ internal sealed class MachineMonitor(
 
     public TimeSpan Now => clock();
 
-    public TimeSpan Age => Now - _since;
+    public TimeSpan Age => Now - _createdAt;
 
     public HashHistory Hashes { get; } = new();
 
@@ -85,7 +85,8 @@ internal sealed class MachineMonitor(
 
     public void Hear(MachineHeartbeat heartbeat) => _peers[heartbeat.From] = (heartbeat.Version, heartbeat.Reports, Now);
 
-    public bool IsPresent(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) && Now - heard.At <= Silence;
+    public bool IsPresent(ReplicaId peer) =>
+        _peers.TryGetValue(peer, out var heard) && Now - heard.At <= PresenceTimeout;
 
     /// <summary>Whether the peer's heartbeats say that it reports no refusals, as with a versioned machine.</summary>
     public bool NeverReports(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) && !heard.Reports;
@@ -112,7 +113,7 @@ internal sealed class MachineMonitor(
     public void Use(string found, int version)
     {
         Require(found, version);
-        lock (_raising)
+        lock (_inUseLock)
         {
             InUse = Math.Max(InUse, version);
         }
@@ -125,11 +126,11 @@ internal sealed class MachineMonitor(
     {
         if (line is null)
         {
-            _full.TryRemove(state, out _);
+            _fullStates.TryRemove(state, out _);
         }
         else
         {
-            _full[state] = line;
+            _fullStates[state] = line;
         }
     }
 
@@ -137,12 +138,12 @@ internal sealed class MachineMonitor(
     /// Called when the roles of another epoch start. A state that they keep reports again at its next write that it is
     /// full.
     /// </summary>
-    public void ForgetFull() => _full.Clear();
+    public void ForgetFull() => _fullStates.Clear();
 
     /// <summary>Explains why a full state refuses the command; null if there is room for it.</summary>
     public string? WhyNoRoom(ReadOnlySpan<byte> command) =>
-        !_full.IsEmpty && !inspector.IsReadOnly(command) && inspector is IPartedStateMachine parted
+        !_fullStates.IsEmpty && !inspector.IsReadOnly(command) && inspector is IPartedStateMachine parted
         && parted.MayGrow(command)
-            ? _full.Select(static state => state.Value).Min(StringComparer.Ordinal)
+            ? _fullStates.Select(static state => state.Value).Min(StringComparer.Ordinal)
             : null;
 }

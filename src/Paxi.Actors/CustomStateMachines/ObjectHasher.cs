@@ -6,14 +6,15 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
-/// Hashes separately ordered objects immediately after a write. A write is executed once, so it identifies a position
-/// in the order of each of its objects. Writes are sampled by session and sequence number, at a rate that falls as the
-/// load rises, so a busy replica's sample is a subset of that of every less busy one.
+/// Lets replicas detect a diverged custom state machine in protocols that order each object separately. It hashes the
+/// objects immediately after a write. A write is executed once, so it identifies a position in the order of each of its
+/// objects. Writes are sampled by session and sequence number, at a rate that falls as the load rises, so a busy
+/// replica's sample is a subset of that of every less busy one.
 /// </summary>
 internal sealed class ObjectHasher(IObjectStateMachine machine, MachineMonitor monitor)
 {
     /// <summary>The approximate number of writes to sample in an interval.</summary>
-    private const int Wanted = 16;
+    private const int SamplesPerInterval = 16;
 
     /// <summary>Hashing stops for the interval after this many objects or bytes.</summary>
     private const int MaxObjects = 64;
@@ -21,8 +22,8 @@ internal sealed class ObjectHasher(IObjectStateMachine machine, MachineMonitor m
     private const int MaxNameBytes = 48;
 
     private readonly ArrayBufferWriter<byte> _state = new();
-    private TimeSpan _until;
-    private ulong _mask;
+    private TimeSpan _intervalEnd;
+    private ulong _sampleMask;
     private ulong _writes;
     private int _objects;
     private int _bytes;
@@ -31,14 +32,15 @@ internal sealed class ObjectHasher(IObjectStateMachine machine, MachineMonitor m
     {
         _writes++;
         var now = monitor.Now;
-        if (now >= _until)
+        if (now >= _intervalEnd)
         {
-            var wasIdle = now - _until > monitor.CompareInterval;
-            _mask = wasIdle ? 0 : BitOperations.RoundUpToPowerOf2(Math.Max(1, _writes / Wanted)) - 1;
-            (_until, _writes, _objects, _bytes) = (now + monitor.CompareInterval, 0, 0, 0);
+            var wasIdle = now - _intervalEnd > monitor.CompareInterval;
+            _sampleMask = wasIdle ? 0 : BitOperations.RoundUpToPowerOf2(Math.Max(1, _writes / SamplesPerInterval)) - 1;
+            (_intervalEnd, _writes, _objects, _bytes) = (now + monitor.CompareInterval, 0, 0, 0);
         }
 
-        if (((((session + (ulong)sequence) * 0x9E3779B97F4A7C15) >> 32) & _mask) != 0)
+        // Fibonacci hashing (the factor is 2^64 divided by the golden ratio) spreads consecutive numbers evenly.
+        if (((((session + (ulong)sequence) * 0x9E3779B97F4A7C15) >> 32) & _sampleMask) != 0)
         {
             return;
         }

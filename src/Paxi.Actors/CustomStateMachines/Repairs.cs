@@ -15,7 +15,7 @@ internal sealed class Repairs
 
     private TimeSpan _pause;
     private TimeSpan _notBefore;
-    private bool _wasRead = true;
+    private bool _wasReadable = true;
 
     public IActorRef Learner { get; set; } = ActorRefs.Nobody;
 
@@ -31,16 +31,16 @@ internal sealed class Repairs
     /// Whether the log needs a snapshot. The backoff still applies after an unreadable one, to avoid overloading the
     /// peers.
     /// </param>
-    public bool IsDue(TimeSpan now, bool isUrgent) => now >= _notBefore || (isUrgent && _wasRead);
+    public bool IsDue(TimeSpan now, bool isUrgent) => now >= _notBefore || (isUrgent && _wasReadable);
 
     /// <summary>
     /// Records that a state of this size has arrived, readable or not. The backoff doubles while this keeps happening.
     /// </summary>
     public void Pause(long bytes, bool wasRead, TimeSpan now)
     {
-        _wasRead = wasRead;
-        var isAgain = _pause > TimeSpan.Zero && now - _notBefore < MaxPause;
-        _pause = isAgain ? TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, MaxPause.Ticks)) : MinPause;
+        _wasReadable = wasRead;
+        var isRecurring = _pause > TimeSpan.Zero && now - _notBefore < MaxPause;
+        _pause = isRecurring ? TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, MaxPause.Ticks)) : MinPause;
         _notBefore = now + _pause + TimeSpan.FromSeconds(bytes / BytesPerSecond);
     }
 }

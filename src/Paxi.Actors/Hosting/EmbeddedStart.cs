@@ -11,28 +11,31 @@ using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Gives <see cref="StartPlanner"/> the options, the seed nodes and the log of an application.</summary>
+/// <summary>
+/// Plans the start of a replica that is embedded in an application. It runs <see cref="StartPlanner"/> with the
+/// options, the seed nodes and the logger of that application.
+/// </summary>
 internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors actors)
 {
-    private volatile string? _reported;
-    private LogLevel _reportedLevel;
+    private volatile string? _lastLine;
+    private LogLevel _lastLevel;
 
     /// <summary>Whether the application gave no address at all, so that only the seed nodes name a cluster.</summary>
     private bool _isUnlisted;
 
     /// <summary>What a replica that has not started is waiting for; null if nothing is known.</summary>
-    public string? WhyWaiting => _reported;
+    public string? WhyWaiting => _lastLine;
 
     public StartLog Log => new(line => Report(LogLevel.InfoLevel, line), line => Report(LogLevel.WarningLevel, line));
 
-    private Address Own => system.Provider.DefaultAddress;
+    private Address OwnAddress => system.Provider.DefaultAddress;
 
     private ImmutableArray<Address> Seeds =>
         system.HasExtension<Cluster>() ? [.. Cluster.Get(system).Settings.SeedNodes.Distinct()] : [];
 
-    public void AbandonStart() => _reported = null;
+    public void AbandonStart() => _lastLine = null;
 
-    /// <summary>Lists the replica at this system's address, if no replica is listed.</summary>
+    /// <summary>Adds the replica to <c>paxi.address</c> with this system's address, if that setting is empty.</summary>
     /// <exception cref="ConfigurationException">
     /// There are no seed nodes either, or other replicas could not use that address.
     /// </exception>
@@ -57,8 +60,8 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
 
         var tcp = config.GetConfig(TransportCheck.Section);
         var port = Math.Max(tcp.GetInt("port"), tcp.GetInt("public-port"));
-        NodeFile.RequireReachable(Own.Host, port, source);
-        system.Settings.InjectTopLevelFallback(new PaxiClientOptions { Addresses = [new(self, Own)] }.ToHocon());
+        NodeFile.RequireReachable(OwnAddress.Host, port, source);
+        system.Settings.InjectTopLevelFallback(new PaxiClientOptions { Addresses = [new(self, OwnAddress)] }.ToHocon());
         _isUnlisted = true;
     }
 
@@ -77,7 +80,7 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
 
         // The only seed node finds other initial voters among the members of Akka.Cluster.
         var listed = StartSettings.ListedVoters(settings.Section);
-        return listed.IsEmpty ? !Seeds.Remove(Own).IsEmpty : !listed.SequenceEqual([self.Id]);
+        return listed.IsEmpty ? !Seeds.Remove(OwnAddress).IsEmpty : !listed.SequenceEqual([self.Id]);
     }
 
     /// <summary>Blocks while a replica without data waits for the seed nodes.</summary>
@@ -99,7 +102,7 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
             var namesPeer = ClusterInfoFile.PeersAfterMove(saved, self).Any(Seeds.Contains);
             request = request with
             {
-                Seeds = new SeedNodes(Seeds, Seeds.Contains(Own) ? [Own] : []),
+                Seeds = new SeedNodes(Seeds, Seeds.Contains(OwnAddress) ? [OwnAddress] : []),
                 ListsItself = !_isUnlisted,
                 Data = new ReplicaData(state, stored, saved),
                 Known = ClusterInfoFile.ForRestart(saved, self, namesPeer),
@@ -108,7 +111,7 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
 
         var others = request.Seeds?.Others ?? [];
         var search = new SeedSearch(system, others, actors);
-        var plan = Run(new StartPlanner(request, search, Log));
+        var plan = RunPlanner(new StartPlanner(request, search, Log));
 
         // Members without a replica log each question as a dead letter, so they are asked only if addresses change.
         var lacksAddresses = request.HasMoved || plan.Voters.Any(voter => request.Data.Saved!.Find(voter) is null);
@@ -116,7 +119,7 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
         return plan with { Seeds = others, Search = searches ? search.FindMembers : null };
     }
 
-    private StartPlan Run(StartPlanner planner)
+    private StartPlan RunPlanner(StartPlanner planner)
     {
         var lifetime = system.Settings.Setup.Get<DependencyResolverSetup>().HasValue
             ? DependencyResolver.For(system).Resolver.GetService<IHostApplicationLifetime>()
@@ -131,13 +134,13 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
         return planning.GetAwaiter().GetResult();
     }
 
-    /// <summary>A search repeats its line in every round.</summary>
+    /// <summary>Logs the line only if it has changed, because a search repeats it in every round.</summary>
     private void Report(LogLevel level, string line)
     {
         line = char.IsDigit(line[0]) ? $"Replica {line}" : $"Paxi: {line}";
-        if (line != _reported || level != _reportedLevel)
+        if (line != _lastLine || level != _lastLevel)
         {
-            (_reported, _reportedLevel) = (line, level);
+            (_lastLine, _lastLevel) = (line, level);
             Logging.GetLogger(system, typeof(PaxiExtension)).Log(level, null, line);
         }
     }

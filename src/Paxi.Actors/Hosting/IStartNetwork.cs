@@ -4,6 +4,7 @@ using Paxi.Actors.Discovery;
 
 namespace Paxi.Actors.Hosting;
 
+/// <summary>The outcome of a search for a running cluster.</summary>
 /// <param name="Cluster">Null if no node has described one.</param>
 /// <param name="Text">The node that has described it, or else what the nodes have answered.</param>
 internal sealed record SearchResult(ClusterInfo? Cluster, string Text);

@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>What the operator should know about the voters that a join is about to create.</summary>
+/// <summary>Warns the operator if the voters after a join would tolerate failures poorly.</summary>
 internal static class JoinWarnings
 {
     /// <param name="epoch">The epoch before the join.</param>

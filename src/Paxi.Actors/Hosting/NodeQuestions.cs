@@ -6,7 +6,10 @@ using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Asks other nodes about their replicas, from the actor system of this one.</summary>
+/// <summary>
+/// Asks other nodes whether they host a replica, and which cluster it belongs to. The answer comes from the actor that
+/// holds their address book (the "roster").
+/// </summary>
 internal sealed class NodeQuestions(ActorSystem system)
 {
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(5);
@@ -48,7 +51,7 @@ internal sealed class NodeQuestions(ActorSystem system)
         }
     }
 
-    /// <summary>The answer also shows that the claim has arrived.</summary>
+    /// <summary>Sends the ID claim, if any, and then the question. The answer confirms both.</summary>
     /// <inheritdoc cref="RosterLookup.DescribeAsync"/>
     public static Task<ClusterInfo?> DescribeAsync(
         IActorRef roster, IdClaim? claim, TimeSpan timeout, CancellationToken cancellation)

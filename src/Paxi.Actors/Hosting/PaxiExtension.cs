@@ -58,8 +58,8 @@ public sealed partial class PaxiExtension : IExtension
         if (system.Serialization.FindSerializerForType(typeof(IWireMessage)) is not PaxiSerializer)
         {
             // Akka created its serializers before Paxi's reference configuration was added.
-            Bind(system, "paxi", new PaxiSerializer(system), typeof(IWireMessage));
-            Bind(system, "paxi-hyperion", new HyperionSerializer(system), typeof(IControlMessage));
+            BindSerializer(system, "paxi", new PaxiSerializer(system), typeof(IWireMessage));
+            BindSerializer(system, "paxi-hyperion", new HyperionSerializer(system), typeof(IControlMessage));
         }
     }
 
@@ -182,7 +182,7 @@ public sealed partial class PaxiExtension : IExtension
         lock (_startGate)
         {
             var previous = _self;
-            Claim(options);
+            RegisterSelf(options);
             try
             {
                 _replica = Start(options, _settings.Value);
@@ -203,7 +203,7 @@ public sealed partial class PaxiExtension : IExtension
     }
 
     /// <summary>From now on, a client that the application creates belongs to this replica.</summary>
-    private void Claim(PaxiOptions options)
+    private void RegisterSelf(PaxiOptions options)
     {
         lock (_gate)
         {
@@ -333,7 +333,7 @@ public sealed partial class PaxiExtension : IExtension
         return settings;
     }
 
-    private static void Bind(
+    private static void BindSerializer(
         ExtendedActorSystem system, string name, Akka.Serialization.Serializer serializer, Type messages)
     {
         system.Serialization.AddSerializer(name, serializer);

@@ -7,9 +7,10 @@ using Paxi.Actors.Journal;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// Remembers a refusal whose evidence is another running replica. A supervisor repeats the start until that replica is
-/// down, so the refusal must last until the operator deletes this file. It is beside the journal's directory, which
-/// stays unclaimed. A file with the word <c>called</c> instead of <c>taken</c> records no refusal.
+/// A file that records that a start was refused because another running replica has the same ID. A service manager
+/// repeats the start, which would succeed as soon as that replica is down, so the refusal must last until the operator
+/// deletes this file. The file is beside the journal's directory, which stays unclaimed. A file with the word
+/// <c>called</c> instead of <c>taken</c> records no refusal.
 /// <code>
 /// paxi refusal 1
 /// taken ADDRESS    the replica there has this ID, so this node must not start
@@ -19,20 +20,20 @@ namespace Paxi.Actors.Hosting;
 internal sealed class RefusalRecord(string? path)
 {
     private const string Header = "paxi refusal 1\n";
-    private const string Called = $"{Header}called ";
-    private const string Taken = $"{Header}taken ";
+    private const string CalledPrefix = $"{Header}called ";
+    private const string TakenPrefix = $"{Header}taken ";
     private const int MaxBytes = 1024;
 
     private string? _text = Read(path);
 
-    /// <summary>Continues "stop ..." with the rest of the operator's step.</summary>
+    /// <summary>The end of the advice "stop it ..." in an error message; empty if no file is stored.</summary>
     public string AndDelete => path is null ? "" : $" and delete {path}";
 
-    /// <summary>A file that cannot be read counts too.</summary>
-    public bool IsTaken => _text is not null && After(Called) is null;
+    /// <summary>Whether a refusal is recorded. A file that cannot be read counts as one.</summary>
+    public bool IsTaken => _text is not null && TextAfter(CalledPrefix) is null;
 
     /// <summary>The address of the replica that had the ID; null if it is not known.</summary>
-    public Address? Holder => After(Taken) is { } text ? Contact.FindActorSystem(text)?.Remote : null;
+    public Address? Holder => TextAfter(TakenPrefix) is { } text ? Contact.FindActorSystem(text)?.Remote : null;
 
     /// <summary>With a journal in memory, every start is a replacement, and nothing is written to the disk.</summary>
     public static RefusalRecord Of(PaxiSettings settings, ReplicaId self, bool hasDirectory) => new(
@@ -42,7 +43,7 @@ internal sealed class RefusalRecord(string? path)
 
     public void Clear(Action<string> warn) => Store(null, warn);
 
-    public void SetHolder(Address holder, Action<string> warn) => Store($"{Taken}{holder}\n", warn);
+    public void SetHolder(Address holder, Action<string> warn) => Store($"{TakenPrefix}{holder}\n", warn);
 
     private static string? Read(string? path)
     {
@@ -56,8 +57,8 @@ internal sealed class RefusalRecord(string? path)
         }
     }
 
-    private string? After(string start) =>
-        _text?.StartsWith(start, StringComparison.Ordinal) == true ? _text[start.Length..].Trim() : null;
+    private string? TextAfter(string prefix) =>
+        _text?.StartsWith(prefix, StringComparison.Ordinal) == true ? _text[prefix.Length..].Trim() : null;
 
     private void Store(string? text, Action<string> warn)
     {

@@ -18,7 +18,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Carries out a <see cref="StartPlan"/>, in the actor system of a server or of an application.</summary>
+/// <summary>
+/// Starts a replica and the actors around it as a <see cref="StartPlan"/> specifies, in the actor system of a server or
+/// of an application. It observes the replica only to learn of each new epoch.
+/// </summary>
 internal sealed class ReplicaHost : IReplicaObserver
 {
     private readonly StartPlan _plan;
@@ -27,7 +30,7 @@ internal sealed class ReplicaHost : IReplicaObserver
     private readonly ReplicaAddress _self;
     private readonly IJournalStore _store;
     private readonly StartLog _log;
-    private readonly ClusterInfoFile? _file;
+    private readonly ClusterInfoFile? _clusterFile;
     private readonly TaskCompletionSource<string> _refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ActorSystem? _system;
     private AkkaTransport? _transport;
@@ -41,11 +44,11 @@ internal sealed class ReplicaHost : IReplicaObserver
         StartLog log, bool hasDirectory = true)
     {
         (_plan, _settings, _protocol, _self, _store, _log) = (plan, settings, protocol, self, store, log);
-        _file = hasDirectory ? new ClusterInfoFile(settings, self, log.Warn) : null;
+        _clusterFile = hasDirectory ? new ClusterInfoFile(settings, self, log.Warn) : null;
         Stored = StartFacts.Read(store, self.Id).Stored;
         Vote = new ReplicaVote(plan, settings, protocol, self.Id, store, log);
         Addresses = new AddressBook(
-            settings, protocol, self.Id, plan.Known ?? _file?.ReadUnlessCopied(plan.Decision.AsksForVote),
+            settings, protocol, self.Id, plan.Known ?? _clusterFile?.ReadUnlessCopied(plan.Decision.AsksForVote),
             plan.Known?.Founder ?? settings.Ids[0]);
         if (settings.InheritsSettings)
         {
@@ -160,7 +163,7 @@ internal sealed class ReplicaHost : IReplicaObserver
         _ = protection.Excluded.ContinueWith(excluded => _refusal.TrySetResult(excluded.Result), TaskScheduler.Default);
         if (Stored is null && (_plan.Decision.AsksForVote || start.ReplacesLostJournal))
         {
-            _ = WatchIdAsync(system);
+            _ = WatchForTakenIdAsync(system);
         }
 
         return replica;
@@ -169,7 +172,8 @@ internal sealed class ReplicaHost : IReplicaObserver
     /// <inheritdoc cref="ReplicaVote.RunAsync"/>
     public async Task RunVoteAsync(CancellationToken cancellation)
     {
-        var fault = await UntilAsync(_system!.WhenTerminated, end => Vote.RunAsync(_system, Peers, end), cancellation)
+        var fault = await RunUntilAsync(
+                _system!.WhenTerminated, end => Vote.RunAsync(_system, Peers, end), cancellation)
             .ConfigureAwait(false);
         if (fault is not null && Vote.WhyNotJoined is not null)
         {
@@ -199,7 +203,7 @@ internal sealed class ReplicaHost : IReplicaObserver
     public void Restored(ReplicaId replica, string log, long slot) { }
 
     /// <summary>Cancels the work at the given end, and returns its exception; null if it has none.</summary>
-    private static async Task<Exception?> UntilAsync(
+    private static async Task<Exception?> RunUntilAsync(
         Task end, Func<CancellationToken, Task> work, CancellationToken cancellation)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -212,12 +216,12 @@ internal sealed class ReplicaHost : IReplicaObserver
         return running.Exception?.InnerException is { } fault and not SchedulerException ? fault : null;
     }
 
-    private async Task WatchIdAsync(ActorSystem system)
+    private async Task WatchForTakenIdAsync(ActorSystem system)
     {
-        var record = RefusalRecord.Of(_settings, _self.Id, hasDirectory: _file is not null);
+        var record = RefusalRecord.Of(_settings, _self.Id, hasDirectory: _clusterFile is not null);
         var check = new TakenIdCheck(_self, _plan.Terms.Id, record, new NodeQuestions(system).AskAsync, _log.Warn);
         var end = Task.WhenAny(Vote.Began, system.WhenTerminated);
-        if (await UntilAsync(end, ended => check.WatchAsync(Nodes, ended), default).ConfigureAwait(false)
+        if (await RunUntilAsync(end, ended => check.WatchAsync(Nodes, ended), default).ConfigureAwait(false)
             is ConfigurationException taken)
         {
             _refusal.TrySetResult(taken.Message);
@@ -232,11 +236,11 @@ internal sealed class ReplicaHost : IReplicaObserver
         info = info with { HasJoined = _plan.HasJoined };
         if (_settings.InheritsSettings)
         {
-            _file?.Write(info);
+            _clusterFile?.Write(info);
         }
         else
         {
-            _file?.WriteIfNeeded(info);
+            _clusterFile?.WriteIfNeeded(info);
         }
     }
 }

@@ -7,8 +7,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// Follows a replica's vote, and asks for one if its <see cref="StartDecision"/> says so. It asks only at the start,
-/// because an operator could otherwise not remove a replica while it runs.
+/// Tracks whether a replica is a voter, and asks the cluster to make it one if its <see cref="StartDecision"/> says so.
+/// It asks only at the start, because an operator could otherwise not remove a replica while it runs.
 /// </summary>
 internal sealed class ReplicaVote(
     StartPlan plan, PaxiSettings settings, IProtocol protocol, ReplicaId self, IJournalStore store, StartLog log)
@@ -22,7 +22,7 @@ internal sealed class ReplicaVote(
         : null;
 
     /// <summary>Whether the replica may have been removed while it was down, and must then ask again.</summary>
-    private bool _isInDoubt = plan.Decision.AsksForVote;
+    private bool _mayHaveBeenRemoved = plan.Decision.AsksForVote;
     private bool _hadVote;
     private bool _isReplacement;
 
@@ -38,7 +38,7 @@ internal sealed class ReplicaVote(
     /// <summary>Why a joining replica has no vote yet; null once it votes, or if it is not joining.</summary>
     public string? WhyNotJoined => _whyNotJoined;
 
-    /// <summary>A joint epoch may be rolled back, so a voter that it adds must keep asking.</summary>
+    /// <summary>Ignores a joint epoch: it may be rolled back, so a voter that it adds must keep asking.</summary>
     public static Epoch Settled(Epoch epoch) => epoch.IsJoint ? new Epoch(epoch.Number - 1, epoch.Before) : epoch;
 
     public void OnEpoch(Epoch epoch)
@@ -53,9 +53,9 @@ internal sealed class ReplicaVote(
             }
 
             _epoch = epoch;
-            _isInDoubt &= votes;
-            _hadVote |= votes && !_isInDoubt && !IsKnownAsRemoved(epoch);
-            CheckLoss();
+            _mayHaveBeenRemoved &= votes;
+            _hadVote |= votes && !_mayHaveBeenRemoved && !IsKnownAsRemoved(epoch);
+            CheckVoteLost();
         }
 
         _began.TrySetResult();
@@ -87,13 +87,13 @@ internal sealed class ReplicaVote(
             var report = IsKnownAsRemoved(_epoch!) ? Task.CompletedTask : ReportVoteAsync(request, cancellation);
             if (!await request.WasRemovedAsync(cancellation).ConfigureAwait(false))
             {
-                Confirm();
+                ConfirmVote();
                 await report.ConfigureAwait(false);
                 return;
             }
         }
 
-        Announce();
+        LogJoin();
         await request.RunAsync(Newcomers, Lost, OnRefused, cancellation).ConfigureAwait(false);
         await ReportVoteAsync(request, cancellation).ConfigureAwait(false);
     }
@@ -115,7 +115,7 @@ internal sealed class ReplicaVote(
         log.Highlight($"{self} votes: {_epoch}");
     }
 
-    private void Announce()
+    private void LogJoin()
     {
         var (epoch, newcomers) = (Settled(_epoch!), Newcomers());
         _whyNotJoined = $"{self} has no vote yet: waiting for {string.Join(", ", newcomers)} to catch up";
@@ -143,16 +143,16 @@ internal sealed class ReplicaVote(
     private bool IsKnownAsRemoved(Epoch epoch) =>
         plan.Reported is { } reported && epoch.Number < reported.Number && !reported.Members.Contains(self);
 
-    private void Confirm()
+    private void ConfirmVote()
     {
         lock (_gate)
         {
-            (_isInDoubt, _hadVote) = (false, true);
-            CheckLoss();
+            (_mayHaveBeenRemoved, _hadVote) = (false, true);
+            CheckVoteLost();
         }
     }
 
-    private void CheckLoss()
+    private void CheckVoteLost()
     {
         if (_hadVote && !_epoch!.IsJoint && !_epoch.Voters.Contains(self))
         {

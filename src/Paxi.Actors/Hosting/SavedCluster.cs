@@ -17,7 +17,7 @@ internal static class SavedCluster
         }
 
         kept = kept.WithProtocol(answer.Find(answer.From)!.Remote.Protocol);
-        var (later, earlier) = IsLater(answer, kept) ? (answer, kept) : (kept, answer);
+        var (later, earlier) = IsAnswerNewer(answer, kept) ? (answer, kept) : (kept, answer);
 
         // A replica with an earlier epoch may have been replaced.
         var sender = answer.Epoch.Number < kept.Epoch!.Number ? [] : new[] { answer.Find(answer.From)! };
@@ -34,7 +34,7 @@ internal static class SavedCluster
     /// </summary>
     public static bool IsFromCurrentVoter(ClusterInfo kept, ClusterInfo answer)
     {
-        if (IsLater(answer, kept))
+        if (IsAnswerNewer(answer, kept))
         {
             return answer.HasVote(answer.From);
         }
@@ -45,6 +45,6 @@ internal static class SavedCluster
     }
 
     /// <summary>A node that has dropped its saved addresses knows less than a peer in the same epoch.</summary>
-    private static bool IsLater(ClusterInfo answer, ClusterInfo kept) => answer.Epoch!.Number > kept.Epoch!.Number
+    private static bool IsAnswerNewer(ClusterInfo answer, ClusterInfo kept) => answer.Epoch!.Number > kept.Epoch!.Number
         || (answer.Epoch.Number == kept.Epoch.Number && kept.Replicas.Length == 1);
 }

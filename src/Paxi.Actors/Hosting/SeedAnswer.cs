@@ -4,6 +4,7 @@ using Paxi.Actors.Discovery;
 
 namespace Paxi.Actors.Hosting;
 
+/// <summary>What a starting replica has found at the address of another node.</summary>
 internal enum SeedState
 {
     /// <summary>It refuses connections.</summary>

@@ -11,7 +11,7 @@ namespace Paxi.Actors.Hosting;
 /// <summary>The messages of a start that servers and embedded replicas share.</summary>
 internal static class StartAdvice
 {
-    /// <summary>Continues a <see cref="QuorumException"/> about the voters of a new cluster.</summary>
+    /// <summary>The advice to append to a <see cref="QuorumException"/> about the voters of a new cluster.</summary>
     public static string ForQuorums(IEnumerable<ReplicaId> voters) =>
         $"the initial voters would be {string.Join(", ", voters)}. List enough nodes of each zone in "
         + NodeFile.SeedsKey;

@@ -15,7 +15,7 @@ internal enum StartStep
     /// <summary>It waits for a cluster.</summary>
     Join,
 
-    /// <summary>It joins a cluster if there is one, and otherwise looks for the <see cref="Founders"/>.</summary>
+    /// <summary>It joins a cluster if there is one, and otherwise looks for the initial voters.</summary>
     JoinOrFindFounders,
 }
 
@@ -54,10 +54,10 @@ internal sealed record StartDecision(StartStep Step, bool AsksForVote = false, b
             JournalState.Voter or JournalState.Removed => facts.RemovesUnreachable,
             _ => false,
         };
-        return new StartDecision(WithData(facts), facts.IsJoinRequested || mayAsk, AnnouncesMove: true);
+        return new StartDecision(StepForExistingData(facts), facts.IsJoinRequested || mayAsk, AnnouncesMove: true);
     }
 
-    private static StartStep WithData(StartFacts facts) => facts switch
+    private static StartStep StepForExistingData(StartFacts facts) => facts switch
     {
         { IsServer: false } => StartStep.Restart,
         { Saved: SavedSettings.Joined } => StartStep.RestartInheriting,
@@ -65,10 +65,10 @@ internal sealed record StartDecision(StartStep Step, bool AsksForVote = false, b
         { IsJoinRequested: true } => StartStep.RestartInheriting,
         { Saved: SavedSettings.Lost, HasOtherSeeds: true } => StartStep.RestartInheriting,
 
-        // The founders are equal, so each takes the settings that must be equal from a peer.
+        // No initial voter has precedence, so each takes the shared settings from a peer.
         { Saved: SavedSettings.Own, HasOtherSeeds: true, ListsItself: false } => StartStep.RestartInheriting,
 
-        // Such a file may rely on that of the first seed node.
+        // A configuration file that names no protocol may rely on that of the first seed node.
         { Saved: SavedSettings.None, ListsItself: false, IsFirstSeed: false, NamesProtocol: false } =>
             StartStep.RestartInheriting,
         _ => StartStep.Restart,

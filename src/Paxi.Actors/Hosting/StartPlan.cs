@@ -18,7 +18,7 @@ namespace Paxi.Actors.Hosting;
 //   StartPlan       the result, to which a server adds the settings that it inherits
 //   ReplicaHost     starts the actors of the plan, and ReplicaVote obtains the vote
 
-/// <summary>What a replica knows when it has taken its <see cref="StartStep"/>.</summary>
+/// <summary>The voters, cluster and peers that a replica has found in its <see cref="StartStep"/>.</summary>
 /// <param name="Voters">The replicas that a complete <c>paxi.address</c> would list.</param>
 internal sealed record StartPlan(StartDecision Decision, ImmutableArray<ReplicaId> Voters)
 {
@@ -95,7 +95,7 @@ internal sealed record StartPlan(StartDecision Decision, ImmutableArray<ReplicaI
     /// <exception cref="ConfigurationException">A setting is invalid, or does not fit the voters.</exception>
     public QuorumSystem CreateQuorums(
         IProtocol protocol, PaxiSettings settings, ReplicaId voter, Func<IStateMachine> machine) =>
-        Explained(settings, () =>
+        WithConfigurationErrors(settings, () =>
         {
             QuorumSystem quorums;
             try
@@ -113,10 +113,10 @@ internal sealed record StartPlan(StartDecision Decision, ImmutableArray<ReplicaI
 
     /// <summary>Call it for an empty journal.</summary>
     /// <exception cref="ConfigurationException">The initial voters cannot satisfy a placement rule.</exception>
-    public void CheckBootstrap(IProtocol protocol, PaxiSettings settings) => Explained(
+    public void CheckBootstrap(IProtocol protocol, PaxiSettings settings) => WithConfigurationErrors(
         settings, () => MayLackVote ? null : ConfiguredPlacement.ForBootstrap(protocol, Voters, settings.Section));
 
-    private T Explained<T>(PaxiSettings settings, Func<T> check)
+    private T WithConfigurationErrors<T>(PaxiSettings settings, Func<T> check)
     {
         try
         {

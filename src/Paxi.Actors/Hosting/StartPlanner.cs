@@ -6,10 +6,13 @@ using Paxi.Actors.Membership;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Takes the step that <see cref="StartDecision"/> selects. StartPlan.cs has an overview.</summary>
+/// <summary>
+/// Finds a starting replica's cluster and voters, in the way that <see cref="StartDecision"/> selects, and returns them
+/// as a <see cref="StartPlan"/>. StartPlan.cs has an overview.
+/// </summary>
 internal sealed class StartPlanner
 {
-    /// <summary>Nodes that start together normally wait for this many rounds, so that is no warning.</summary>
+    /// <summary>Nodes that start together wait this many rounds, so only a longer wait is a warning.</summary>
     private const int QuietRounds = 16;
 
     private readonly StartRequest _request;
@@ -126,7 +129,7 @@ internal sealed class StartPlanner
             {
                 // The first answer may be that of an old machine, so the node asks again for a replica that is ready.
                 var found = await WaitForClusterAsync(cancellation).ConfigureAwait(false);
-                return await EnterAsync(plan with { Decision = StartDecision.Join }, found, cancellation)
+                return await PlanForClusterAsync(plan with { Decision = StartDecision.Join }, found, cancellation)
                     .ConfigureAwait(false);
             }
 
@@ -163,15 +166,16 @@ internal sealed class StartPlanner
     {
         if (_facts.IsServer && _request.Known is { } saved)
         {
-            var updated = await UpdateAsync(saved, cancellation).ConfigureAwait(false);
-            return await EnterAsync(plan, updated, cancellation).ConfigureAwait(false);
+            var updated = await RefreshSavedClusterAsync(saved, cancellation).ConfigureAwait(false);
+            return await PlanForClusterAsync(plan, updated, cancellation).ConfigureAwait(false);
         }
 
         var found = await WaitForClusterAsync(cancellation).ConfigureAwait(false);
-        return await EnterAsync(plan, found, cancellation).ConfigureAwait(false);
+        return await PlanForClusterAsync(plan, found, cancellation).ConfigureAwait(false);
     }
 
-    private async Task<StartPlan> EnterAsync(StartPlan plan, SearchResult found, CancellationToken cancellation)
+    private async Task<StartPlan> PlanForClusterAsync(
+        StartPlan plan, SearchResult found, CancellationToken cancellation)
     {
         await _network.EndSearchAsync().ConfigureAwait(false);
 
@@ -212,7 +216,7 @@ internal sealed class StartPlanner
         }
     }
 
-    private async Task<SearchResult> UpdateAsync(ClusterInfo saved, CancellationToken cancellation)
+    private async Task<SearchResult> RefreshSavedClusterAsync(ClusterInfo saved, CancellationToken cancellation)
     {
         // A restart may enable TLS with no peer running. It never disables TLS unasked, since --config may be missing.
         saved = _self.Remote.Protocol == ReplicaAddresses.Secure ? saved.WithProtocol(ReplicaAddresses.Secure) : saved;

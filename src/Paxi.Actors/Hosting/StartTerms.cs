@@ -9,7 +9,7 @@ internal sealed record StartLog(Action<string> Inform, Action<string> Warn)
     public Action<string> Highlight { get; init; } = Inform;
 }
 
-/// <summary>The options and settings with which the user has started a replica, for messages.</summary>
+/// <summary>The names of the options or settings that the user has used, for error messages and advice.</summary>
 internal sealed record StartTerms
 {
     public static StartTerms OfFile { get; } = new();

@@ -4,7 +4,10 @@ using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Lets a cluster that was created with a number for <c>grid.fz</c> start from a file without one.</summary>
+/// <summary>
+/// Lets a cluster that was created with a number for <c>grid.fz</c> (the zone failures to tolerate) start from a
+/// configuration file without one. The journal would otherwise reject the different setting.
+/// </summary>
 internal static class StoredGrid
 {
     /// <summary>Replaces <c>grid.fz = auto</c> with the number in the replica's data directory.</summary>

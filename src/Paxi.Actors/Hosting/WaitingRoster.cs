@@ -3,7 +3,10 @@ using Paxi.Actors.Discovery;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Describes a node that has not started its replica, at the path of the replica's address book.</summary>
+/// <summary>
+/// Answers the questions of other nodes while this one has not started its replica, so that empty nodes can find each
+/// other. It runs at the path that the replica's address book uses later.
+/// </summary>
 internal sealed class WaitingRoster : ReceiveActor
 {
     public WaitingRoster(Func<ClusterInfo> describe) =>

@@ -78,8 +78,8 @@ internal sealed class AppliedState
     }
 
     /// <param name="asked">
-    /// The request whose results a client awaits (<see cref="Learn.Asked"/>), or null. Its reads do not change the
-    /// state.
+    /// The original request, whose results a client awaits (<see cref="Learn.Asked"/>), or null. Its reads do not
+    /// change the state.
     /// </param>
     public IReadOnlyList<ResultBlock> Apply(LogEntry entry, Batch? asked)
     {

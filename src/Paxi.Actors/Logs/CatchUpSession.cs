@@ -25,11 +25,11 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     /// <summary>Below this size, restarting a download is faster than retrying its sender.</summary>
     private const long MinBytesToResume = 4 << 20;
 
-    private readonly int _self = context.Quorums.IndexOf(context.Self);
+    private readonly int _selfIndex = context.Quorums.IndexOf(context.Self);
 
     /// <summary>The highest slot that is known to be decided.</summary>
-    private long _target;
-    private int _peer;
+    private long _targetSlot;
+    private int _peerIndex;
     private int _failures;
     private bool _wantsSnapshot;
 
@@ -80,31 +80,31 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     }
 
     /// <summary>The replica that is asked.</summary>
-    public ReplicaId Peer => context.Members[_peer];
+    public ReplicaId Peer => context.Members[_peerIndex];
 
     private int MaxFailures => Download is null ? context.Members.Length : AttemptsPerPeer * context.Members.Length;
 
     /// <summary>Raises the target slot. Returns true if that starts a session, so a request is due.</summary>
     public bool Want(long slot, ReplicaId peer)
     {
-        _target = Math.Max(_target, slot);
+        _targetSlot = Math.Max(_targetSlot, slot);
         if (IsActive)
         {
             return false;
         }
 
         var index = context.Quorums.IndexOf(peer);
-        if (index >= 0 && index != _self)
+        if (index >= 0 && index != _selfIndex)
         {
-            _peer = index;
+            _peerIndex = index;
         }
-        else if (_peer == _self)
+        else if (_peerIndex == _selfIndex)
         {
-            _peer = Next(_peer);
+            _peerIndex = NextPeerIndex(_peerIndex);
         }
 
         _failures = 0;
-        IsActive = _peer != _self;
+        IsActive = _peerIndex != _selfIndex;
         return IsActive;
     }
 
@@ -115,7 +115,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     {
         (_replacement, _failures, _sender) = ((peers, request), 0, null);
         (Wait, IsActive) = (options.RetransmitInterval, true);
-        _peer = context.Quorums.IndexOf(peers[0]);
+        _peerIndex = context.Quorums.IndexOf(peers[0]);
         EndDownload();
     }
 
@@ -124,9 +124,9 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     /// <summary>Sends the requests that are due. Returns false if no slot is missing, or no peer has it.</summary>
     public bool Ask(long executed)
     {
-        if ((executed >= _target || _failures > MaxFailures) && !IsReplacingState)
+        if ((executed >= _targetSlot || _failures > MaxFailures) && !IsReplacingState)
         {
-            _target = Math.Max(0, executed);
+            _targetSlot = Math.Max(0, executed);
             (IsActive, Wait) = (false, options.RetransmitInterval);
             EndDownload();
             return false;
@@ -179,14 +179,14 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         if (hasProgress)
         {
             // The sender probably has the rest too, even if another peer was asked in the meantime.
-            _peer = context.Quorums.IndexOf(entries.From);
+            _peerIndex = context.Quorums.IndexOf(entries.From);
             return !entries.HasMore;
         }
 
         if (entries.Truncated > executed)
         {
-            (_peer, _wantsSnapshot) = (context.Quorums.IndexOf(entries.From), true);
-            _target = Math.Max(_target, entries.Truncated);
+            (_peerIndex, _wantsSnapshot) = (context.Quorums.IndexOf(entries.From), true);
+            _targetSlot = Math.Max(_targetSlot, entries.Truncated);
             return true;
         }
 
@@ -197,7 +197,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
 
         // If the peer lacks the entries too, the next peer is asked after the timeout.
         _isRefused = entries.Decided <= executed;
-        return executed >= _target;
+        return executed >= _targetSlot;
     }
 
     /// <summary>
@@ -223,7 +223,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
             return false;
         }
 
-        (_peer, _sender, _failures, Wait) = (context.Quorums.IndexOf(sender), null, 0, options.RetransmitInterval);
+        (_peerIndex, _sender, _failures, Wait) = (context.Quorums.IndexOf(sender), null, 0, options.RetransmitInterval);
         download.AskAgain();
         return true;
     }
@@ -254,7 +254,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
 
             // A first chunk starts a download from its sender, even if it is late. It replaces a running download only
             // if it comes from the current peer, which then lacks that snapshot.
-            _peer = context.Quorums.IndexOf(chunk.From);
+            _peerIndex = context.Quorums.IndexOf(chunk.From);
             isValid = chunk.Length is > 0 and <= MaxSnapshotBytes && !chunk.Bytes.IsEmpty
                 && chunk.Hash.Length == SnapshotHeader.HashBytes;
             Download = new SnapshotDownload(chunk);
@@ -289,7 +289,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         Download?.AskAgain();
         if ((Download is null && !IsReplacingState) || _failures % AttemptsPerPeer == 0)
         {
-            _peer = Next(_peer);
+            _peerIndex = NextPeerIndex(_peerIndex);
         }
     }
 
@@ -298,7 +298,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     {
         EndDownload();
         _failures++;
-        _peer = Next(_peer);
+        _peerIndex = NextPeerIndex(_peerIndex);
     }
 
     /// <summary>Ends a download that is complete or no longer needed.</summary>
@@ -327,7 +327,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     }
 
     /// <summary>The next peer that may be asked, or the same one if there is no other.</summary>
-    private int Next(int peer) => Enumerable.Range(peer + 1, context.Members.Length)
+    private int NextPeerIndex(int peer) => Enumerable.Range(peer + 1, context.Members.Length)
         .Select(next => next % context.Members.Length)
         .FirstOrDefault(next => MayAsk(context.Members[next]), peer);
 }

@@ -51,7 +51,7 @@ internal sealed class JournalRepair : IDisposable
         _damaged.Add(0);
         _repairs.Add(0);
         _verifier = new JournalVerifier(context, options, store, actor, executed);
-        store.Damaged = Report;
+        store.Damaged = ReportDamage;
         store.ReadFailed = fault => _log.Warning(
             "Replica {0} could not read its journal, and keeps it. Check its disk and its limit of open files. "
             + "Cause: {1}", Name, fault.Message);
@@ -66,7 +66,7 @@ internal sealed class JournalRepair : IDisposable
     public static bool HasPeers(ReplicaContext context) =>
         (context.Epoch.Lineup is null ? context.Members : context.Epoch.Voters).Any(member => member != context.Self);
 
-    /// <summary>Call it when the other roles may be sent messages. It resumes the repair of the epoch before.</summary>
+    /// <summary>Call it once the other roles have started. It resumes the previous epoch's repair.</summary>
     public void Start()
     {
         _isStarted = true;
@@ -99,7 +99,7 @@ internal sealed class JournalRepair : IDisposable
         {
             case LogLost lost:
                 _store.MarkLost(lost.Slot);
-                Report(lost.Cause);
+                ReportDamage(lost.Cause);
                 return true;
             case RepairDue:
                 Step();
@@ -115,14 +115,14 @@ internal sealed class JournalRepair : IDisposable
         _verifier.Dispose();
     }
 
-    private void Report(string damage)
+    private void ReportDamage(string damage)
     {
         _damaged.Add();
         _log.Error("Replica {0} {1} and repairs it from memory or from a peer. Check its disk. Cause: {2}",
             Name, Finding, damage);
         if (!_store.NeedsRepair)
         {
-            Repaired();
+            ReportRepaired();
         }
 
         BeginIfNeeded();
@@ -149,11 +149,11 @@ internal sealed class JournalRepair : IDisposable
         }
         else
         {
-            Repaired();
+            ReportRepaired();
         }
     }
 
-    private void Repaired()
+    private void ReportRepaired()
     {
         _repairs.Add();
         _log.Warning("Replica {0} has repaired its journal: the snapshot of slot {1} covers what was damaged.",

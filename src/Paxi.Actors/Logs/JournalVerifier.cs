@@ -8,8 +8,8 @@ namespace Paxi.Actors.Logs;
 // The periodic verification skips undecided votes, and may read from the page cache instead of the disk.
 //
 // An I/O error, such as an unreadable sector, starts no repair and deletes nothing. If it affects the start or the
-// keeper, the replica restarts its roles. After more than eight failures in ten minutes, it reports that it has failed,
-// and tries again every 30 s.
+// log's owner, the replica restarts its roles. After more than eight failures in ten minutes, it reports that it has
+// failed, and tries again every 30 s.
 
 /// <summary>
 /// Periodically reads back the stored snapshot and the executed entries after it, so that damage is found while memory
@@ -29,7 +29,7 @@ internal sealed class JournalVerifier(
     private readonly RoleCounter _verifications = new(JournalMetrics.Verifications, context.Self);
     private ICancelable? _timer;
 
-    /// <summary>Passes begin at multiples of the interval, so frequent new epochs do not put them off.</summary>
+    /// <summary>Passes begin at multiples of the interval, so that membership changes do not delay them.</summary>
     public void Start()
     {
         if (options.VerifyInterval.Ticks is > 0 and var interval)

@@ -8,22 +8,22 @@ namespace Paxi.Actors.Logs;
 internal sealed class LabelledParts : ISnapshotParts
 {
     private readonly ISnapshotParts _state;
-    private ReadOnlyMemory<byte> _head;
+    private ReadOnlyMemory<byte> _prefix;
 
     public LabelledParts(byte[] label, ISnapshotParts state)
     {
-        var head = new WireWriter();
-        head.UInt32((uint)label.Length);
-        head.Raw(label);
-        (_head, _state) = (head.WrittenMemory, state);
+        var prefix = new WireWriter();
+        prefix.UInt32((uint)label.Length);
+        prefix.Raw(label);
+        (_prefix, _state) = (prefix.WrittenMemory, state);
     }
 
     public bool Write(IBufferWriter<byte> part, int bytes)
     {
-        var taken = Math.Min(bytes, _head.Length);
-        part.Write(_head.Span[..taken]);
-        _head = _head[taken..];
-        return taken == bytes || _state.Write(part, bytes - taken);
+        var prefixBytes = Math.Min(bytes, _prefix.Length);
+        part.Write(_prefix.Span[..prefixBytes]);
+        _prefix = _prefix[prefixBytes..];
+        return prefixBytes == bytes || _state.Write(part, bytes - prefixBytes);
     }
 
     public void Dispose() => _state.Dispose();
@@ -32,7 +32,7 @@ internal sealed class LabelledParts : ISnapshotParts
 /// <summary>Reads what <see cref="LabelledParts"/> wrote.</summary>
 internal sealed class LabelledTarget(ISnapshotTarget state) : ISnapshotTarget
 {
-    private readonly ArrayBufferWriter<byte> _head = new();
+    private readonly ArrayBufferWriter<byte> _prefix = new();
 
     /// <summary>Null until the whole label has arrived.</summary>
     public byte[]? Label { get; private set; }
@@ -45,8 +45,8 @@ internal sealed class LabelledTarget(ISnapshotTarget state) : ISnapshotTarget
             return;
         }
 
-        _head.Write(part.Span);
-        var reader = new WireReader(_head.WrittenMemory);
+        _prefix.Write(part.Span);
+        var reader = new WireReader(_prefix.WrittenMemory);
         if (reader.Remaining < sizeof(uint))
         {
             return;

@@ -31,7 +31,7 @@ public sealed class LabelledSnapshots : IDisposable
     private readonly ILoggingAdapter _log;
     private readonly SnapshotStore _store;
     private readonly JournalRepair _repair;
-    private readonly SnapshotSchedule _due;
+    private readonly SnapshotSchedule _schedule;
 
     /// <summary>The labels of the stored and pending snapshots, by snapshot number.</summary>
     private SortedDictionary<long, byte[]> _labels = [];
@@ -54,7 +54,7 @@ public sealed class LabelledSnapshots : IDisposable
         };
         context.DiskBudget.Reserve(() => _store.ReservedBytes);
         _repair = new JournalRepair(context, options, _store, actor, Repair);
-        _due = new SnapshotSchedule(
+        _schedule = new SnapshotSchedule(
             options, context.Quorums.IndexOf(context.Self), context.Members.Length, isOnDisk: false);
     }
 
@@ -92,7 +92,7 @@ public sealed class LabelledSnapshots : IDisposable
     {
         _store.Follow(last._store);
         _repair.Start();
-        _due.Follow(last._due);
+        _schedule.Follow(last._schedule);
         (_labels, _number) = (last._labels, last._number);
         return _labels.GetValueOrDefault(_store.DurableSlot);
     }
@@ -103,7 +103,7 @@ public sealed class LabelledSnapshots : IDisposable
         _store.EndEpoch(_self);
         if (_store.IsWriting)
         {
-            _due.GiveUp();
+            _schedule.GiveUp();
         }
     }
 
@@ -112,7 +112,7 @@ public sealed class LabelledSnapshots : IDisposable
     {
         var entry = new LogEntry(++_number, Ballot.Zero, batch);
         _store.KeepPace(entry.Size);
-        return _due.IsDue(entry, _store.LastSlot, _store.DurableLength);
+        return _schedule.IsDue(entry, _store.LastSlot, _store.DurableLength);
     }
 
     /// <summary>Begins to write the present state, unless it <see cref="IsBusy"/> or the disk is full.</summary>
@@ -121,7 +121,7 @@ public sealed class LabelledSnapshots : IDisposable
         if (!IsBusy && _store.HasRoomForNext(_log))
         {
             var label = _labels[++_number] = _learner.Label();
-            _due.Begin();
+            _schedule.Begin();
             _store.Write(
                 _number, Ballot.Zero, () => new LabelledParts(label, _state.BeginSnapshot()), isInstall: false, _self);
         }
@@ -201,7 +201,7 @@ public sealed class LabelledSnapshots : IDisposable
 
     private void OnFailed(long number, Exception fault)
     {
-        _due.Fail(number);
+        _schedule.Fail(number);
         _labels.Remove(number);
         _log.Error("A snapshot failed, so the journal grows until one succeeds: {0}: {1}",
             fault.GetType().Name, fault.Message.ReplaceLineEndings(" "));
@@ -214,9 +214,9 @@ public sealed class LabelledSnapshots : IDisposable
             return;
         }
 
-        foreach (var gone in _labels.Keys.TakeWhile(kept => kept < _store.NeededFrom).ToArray())
+        foreach (var obsolete in _labels.Keys.TakeWhile(kept => kept < _store.NeededFrom).ToArray())
         {
-            _labels.Remove(gone);
+            _labels.Remove(obsolete);
         }
 
         _learner.Stored(_labels[number], _labels[_store.NeededFrom]);
@@ -247,7 +247,7 @@ public sealed class LabelledSnapshots : IDisposable
 
         try
         {
-            Take(_incoming, chunk);
+            AddChunk(_incoming, chunk);
         }
         catch (WireFormatException damage)
         {
@@ -260,7 +260,7 @@ public sealed class LabelledSnapshots : IDisposable
     private void DropAbandoned() =>
         _context.Journal.Tell(new Persist([SnapshotJournal.DropAbove(_store.DurableSlot)], _number), _self);
 
-    private void Take(Incoming incoming, SnapshotChunk chunk)
+    private void AddChunk(Incoming incoming, SnapshotChunk chunk)
     {
         var arrival = incoming.Arrival;
         (incoming.HeardAt, incoming.Retries) = (_clock.MonotonicClock, 0);
@@ -276,7 +276,7 @@ public sealed class LabelledSnapshots : IDisposable
         else if (arrival.Download.IsComplete)
         {
             var header = arrival.Complete();
-            _due.Begin();
+            _schedule.Begin();
             _store.Install(header, arrival.Download.ChunkBytes, _self);
             EndDownload();
             _learner.Restored(_labels[header.Slot] = incoming.Target.Label!);

@@ -4,7 +4,10 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Logs;
 
-/// <summary>Passes decided entries to the local learner in slot order, and reports those that are lost.</summary>
+/// <summary>
+/// The part of <see cref="LogKeeper"/> that passes decided entries to the local learner, which executes them. It sends
+/// them in slot order, and reports those that the journal has lost.
+/// </summary>
 /// <param name="executedAtStart">The last slot that the learner's initial state includes.</param>
 /// <param name="lostAtStart">The loss that was found when the log was opened, if any.</param>
 /// <param name="isNextEpoch">Whether the log was taken over from the previous epoch.</param>

@@ -11,16 +11,17 @@ namespace Paxi.Actors.Logs;
 /// </summary>
 internal sealed class LearnerSnapshots : IDisposable
 {
+    /// <summary>How often the free space is checked while a snapshot does not fit on the disk.</summary>
     private static readonly TimeSpan s_diskInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>A failed attempt may cost as much as a snapshot.</summary>
+    /// <summary>The delay after a failed snapshot, which may have cost as much as a successful one.</summary>
     private static readonly TimeSpan s_retryInterval = TimeSpan.FromSeconds(30);
 
     private readonly LogRoles _roles;
     private readonly IRoleHost _host;
     private readonly AppliedState _applied;
     private readonly IDivergenceRepair _repair;
-    private readonly SnapshotSchedule _due;
+    private readonly SnapshotSchedule _schedule;
     private readonly DiskBudget _disk;
     private bool _reportedUnavailable;
 
@@ -31,7 +32,7 @@ internal sealed class LearnerSnapshots : IDisposable
         ReplicaContext context, LogOptions options, IRoleHost host, AppliedState applied, IDivergenceRepair repair)
     {
         (_roles, _host, _applied, _repair) = (options.Roles, host, applied, repair);
-        _due = new SnapshotSchedule(
+        _schedule = new SnapshotSchedule(
             options, context.Quorums.IndexOf(context.Self), context.Members.Length, !context.Store.IsVolatile);
         Store = new SnapshotStore(context, options, () => host.Now, OnFailed)
         {
@@ -58,7 +59,7 @@ internal sealed class LearnerSnapshots : IDisposable
     /// <param name="replayed">The entries that <see cref="StartupReplay"/> has executed after that snapshot.</param>
     public void Restore(LogGrowth replayed)
     {
-        _due.Add(replayed);
+        _schedule.Add(replayed);
         switch (_applied.Restore())
         {
             case { Damage: { } damage } snapshot:
@@ -74,7 +75,7 @@ internal sealed class LearnerSnapshots : IDisposable
     public void Follow(LearnerSnapshots previousEpoch)
     {
         Store.Follow(previousEpoch.Store);
-        _due.Follow(previousEpoch._due);
+        _schedule.Follow(previousEpoch._schedule);
     }
 
     public void EndEpoch()
@@ -82,14 +83,14 @@ internal sealed class LearnerSnapshots : IDisposable
         Store.EndEpoch(_host.Self);
         if (Store.IsWriting)
         {
-            _due.GiveUp();
+            _schedule.GiveUp();
         }
     }
 
     public void OnExecuted(LogEntry entry)
     {
         Store.KeepPace(entry.Size);
-        var isDue = _due.IsDue(entry, Store.LastSlot, Store.DurableLength, Store.NeededFrom < Store.DurableSlot,
+        var isDue = _schedule.IsDue(entry, Store.LastSlot, Store.DurableLength, Store.NeededFrom < Store.DurableSlot,
             _applied.EstimatedBytes, _applied.LastWrites);
         if (isDue && !Store.IsWriting && !_repair.IsDiverged)
         {
@@ -97,7 +98,10 @@ internal sealed class LearnerSnapshots : IDisposable
         }
     }
 
-    /// <summary>A full log executes no entry that would make a snapshot due, so a timer does that.</summary>
+    /// <summary>
+    /// Schedules a snapshot if the log is more than half full. A full log accepts no entries, so execution would never
+    /// make one due.
+    /// </summary>
     public void RetryIfLogIsLong()
     {
         if (_applied.Slot - Store.DurableSlot > LogStore.LargestWindow / 2)
@@ -132,7 +136,7 @@ internal sealed class LearnerSnapshots : IDisposable
     /// <param name="isInstall">Whether the state is ahead of the log, so that execution must wait.</param>
     public void Write(bool isInstall)
     {
-        _due.Begin();
+        _schedule.Begin();
         Store.Write(_applied.Slot, _applied.Ballot, _applied.State, isInstall, _host.Self);
         ReportAvailability();
     }
@@ -140,7 +144,7 @@ internal sealed class LearnerSnapshots : IDisposable
     /// <summary>Commits a downloaded snapshot whose chunks have all been sent to the journal.</summary>
     public void Install(SnapshotHeader header, int chunkBytes)
     {
-        _due.Install(header.Length);
+        _schedule.Install(header.Length);
         Store.Install(header, chunkBytes, _host.Self);
     }
 
@@ -219,7 +223,7 @@ internal sealed class LearnerSnapshots : IDisposable
     private void OnFailed(long slot, Exception fault)
     {
         AnswerRequest(new CheckpointFailed("the snapshot has failed; see the log of the replica"));
-        _due.Fail(slot);
+        _schedule.Fail(slot);
         RetryIfLogIsLong();
         _repair.OnSnapshotFailed();
         _host.Log.Error(

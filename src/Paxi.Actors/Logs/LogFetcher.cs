@@ -4,8 +4,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// Runs the learner's <see cref="CatchUpSession"/>: repeats its requests, passes fetched entries to the keeper, and
-/// pauses while the local disk is slower than the link.
+/// Fetches the decided entries that a learner lacks from its peers. It repeats the requests of a
+/// <see cref="CatchUpSession"/>, passes fetched entries to the keeper (the role that stores the log), and pauses while
+/// the local disk is slower than the link.
 /// </summary>
 /// <param name="ended">Called when nothing is missing any more, or no peer has it.</param>
 internal sealed class LogFetcher(
@@ -72,7 +73,7 @@ internal sealed class LogFetcher(
     public void Store(Learned entries)
     {
         _progressAt = host.Now;
-        Track(entries);
+        AddUnconfirmed(entries);
         host.Tell(options.Roles.Keeper, entries);
     }
 
@@ -88,12 +89,12 @@ internal sealed class LogFetcher(
     }
 
     /// <summary>Separate from <see cref="Start"/>, because an epoch may end before its roles have started.</summary>
-    public void Follow(LogFetcher previousEpoch) => previousEpoch._unconfirmed.ToList().ForEach(Track);
+    public void Follow(LogFetcher previousEpoch) => previousEpoch._unconfirmed.ToList().ForEach(AddUnconfirmed);
 
     /// <summary>The keeper of the previous epoch may have stopped before it received these entries.</summary>
     public void Start() => _unconfirmed.ToList().ForEach(entries => host.Tell(options.Roles.Keeper, entries));
 
-    private void Track(Learned entries)
+    private void AddUnconfirmed(Learned entries)
     {
         _unconfirmed.Enqueue(entries);
         _unconfirmedBytes += LogWire.SizeOf(entries.Entries);

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Logs;
 
-/// <summary>The size of a run of log entries, and the work of executing them.</summary>
+/// <summary>The size of consecutive log entries, and the work of executing them.</summary>
 /// <param name="Writes">The number of writes: one for each command, or for each key of a transaction.</param>
 internal readonly record struct LogGrowth(long Bytes, long Commands, long Writes)
 {

@@ -50,7 +50,7 @@ internal static class LogJournal
     /// <summary>Deletes the votes up to and including this slot.</summary>
     internal static JournalWrite[] Truncate(long slot) =>
     [
-        JournalWrite.Put(StateTable, TruncatedKey, Number((ulong)slot)).OfLog(),
+        JournalWrite.Put(StateTable, TruncatedKey, EncodeUInt64((ulong)slot)).OfLog(),
         JournalWrite.DeleteRange(LogTable, JournalKey.Of(0), JournalKey.Of(slot + 1)).OfLog(),
     ];
 
@@ -149,7 +149,7 @@ internal static class LogJournal
         return (new LogEntry(JournalKey.ToInt64(key), ballot, batch), commit);
     }
 
-    private static byte[] Number(ulong value)
+    private static byte[] EncodeUInt64(ulong value)
     {
         var bytes = new byte[8];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, value);

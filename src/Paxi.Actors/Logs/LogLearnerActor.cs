@@ -8,10 +8,11 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// Executes the decided slots in order, writes snapshots, answers reads from the state, and fetches missing entries
-/// and snapshots from other replicas. A slot is executed as soon as it is learned, so one number describes both.
-/// <c>LearnerComponents</c> holds the parts that do this, and passes to the next epoch. Its <c>Repair</c> handles a
-/// diverged custom state machine, whereas <c>JournalRepair</c> replaces damaged data on disk with a new snapshot.
+/// The learner role, which applies the log to the state machine. It executes the decided slots in order, writes
+/// snapshots, answers reads from the state, and fetches missing entries and snapshots from other replicas. A slot is
+/// executed as soon as it is learned, so one number describes both. <c>LearnerComponents</c> holds the parts that do
+/// this, and survives a membership change. Its <c>Repair</c> handles a diverged custom state machine, whereas
+/// <c>JournalRepair</c> replaces damaged data on disk with a new snapshot.
 /// </summary>
 internal sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
 {

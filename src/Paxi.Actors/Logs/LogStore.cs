@@ -33,10 +33,10 @@ public class LogStore
     private readonly long _memoryBytes;
 
     /// <summary>Null once the constructor has read the journal.</summary>
-    private readonly Action<LogEntry>? _evicted;
+    private readonly Action<LogEntry>? _onEvicted;
 
     /// <summary>The next slot to consider for eviction.</summary>
-    private long _oldest;
+    private long _nextToEvict;
 
     /// <summary>A lower bound of <see cref="Durable"/>, which advances it on demand.</summary>
     private long _durable;
@@ -52,7 +52,7 @@ public class LogStore
     /// <exception cref="JournalException">A decided vote is missing, or an undecided one is damaged.</exception>
     internal LogStore(LogRecovery recovery, IJournalStore store, long memoryBytes, Action<LogEntry>? evicted = null)
     {
-        (_store, _memoryBytes, _evicted) = (store, memoryBytes, evicted);
+        (_store, _memoryBytes, _onEvicted) = (store, memoryBytes, evicted);
         Truncated = recovery.Truncated;
         Decided = Math.Max(recovery.Commit, Truncated);
         _durable = Truncated;
@@ -67,7 +67,7 @@ public class LogStore
             }
         }
 
-        _evicted = null;
+        _onEvicted = null;
         HighestBallot = recovery.HighestBallot;
         DecideTo(recovery.Commit);
 
@@ -93,7 +93,8 @@ public class LogStore
     internal LogStore(LogStore last, long snapshot)
     {
         (_votes, _store, _memoryBytes) = (last._votes, last._store, last._memoryBytes);
-        (_oldest, _durable, Bytes, BytesInMemory) = (last._oldest, last._durable, last.Bytes, last.BytesInMemory);
+        (_nextToEvict, _durable, Bytes, BytesInMemory) =
+            (last._nextToEvict, last._durable, last.Bytes, last.BytesInMemory);
         (Truncated, Decided, HighestBallot) = (last.Truncated, last.Decided, last.HighestBallot);
         (_undecidedBytes, _damaged) = (last._undecidedBytes, last._damaged);
         for (var slot = Math.Max(_durable + 1, _votes.First); slot <= _votes.Last; slot++)
@@ -169,7 +170,7 @@ public class LogStore
         BytesInMemory += batch.Payload.Length - (vote.Batch?.Payload.Length ?? 0);
         vote = new Vote(ballot, Compact(batch), batch.Payload.Length, IsDurable: false);
         _durable = Math.Min(_durable, slot - 1);
-        _oldest = Math.Min(_oldest, slot);
+        _nextToEvict = Math.Min(_nextToEvict, slot);
     }
 
     /// <summary>Marks a vote as durable, unless a vote of another ballot has replaced it.</summary>
@@ -357,10 +358,10 @@ public class LogStore
     /// <summary>Evicts the oldest decided and durable batches while memory exceeds its limit.</summary>
     private void Evict()
     {
-        _oldest = Math.Max(_oldest, _votes.First);
-        for (; BytesInMemory > _memoryBytes && _oldest <= Decided && _votes.Contains(_oldest); _oldest++)
+        _nextToEvict = Math.Max(_nextToEvict, _votes.First);
+        for (; BytesInMemory > _memoryBytes && _nextToEvict <= Decided && _votes.Contains(_nextToEvict); _nextToEvict++)
         {
-            ref var vote = ref _votes[_oldest];
+            ref var vote = ref _votes[_nextToEvict];
             if (!vote.IsDurable)
             {
                 return;
@@ -368,7 +369,7 @@ public class LogStore
 
             if (vote.Batch is { } batch)
             {
-                _evicted?.Invoke(new LogEntry(_oldest, vote.Ballot, batch));
+                _onEvicted?.Invoke(new LogEntry(_nextToEvict, vote.Ballot, batch));
                 BytesInMemory -= batch.Payload.Length;
             }
 

@@ -29,9 +29,11 @@ internal sealed class LogSyncActor : UntypedActor, IWithTimers
 
     private readonly ReplicaContext _context;
     private readonly LogOptions _options;
-    private readonly QuorumSystem _old;
+    private readonly QuorumSystem _oldQuorums;
     private VoteSet _answered;
     private long _round;
+
+    /// <summary>The highest slot in the answers so far, which this replica must reach.</summary>
     private long _bound;
     private Ballot _promised;
     private long _executed;
@@ -40,7 +42,7 @@ internal sealed class LogSyncActor : UntypedActor, IWithTimers
 
     public LogSyncActor(ReplicaContext context, LogOptions options)
     {
-        (_context, _options, _old) = (context, options, context.OldQuorums);
+        (_context, _options, _oldQuorums) = (context, options, context.OldQuorums);
         _round = context.Random(_options.Roles.Sync).NextInt64(1L << 48);
     }
 
@@ -49,7 +51,7 @@ internal sealed class LogSyncActor : UntypedActor, IWithTimers
     /// <summary>
     /// Whether the old voters that have answered in this epoch form a phase-1 quorum, and intersect every other one.
     /// </summary>
-    private bool IsBounded => _old.IsPhase1Quorum(_answered) && _old.BlocksPhase1(_answered);
+    private bool IsBounded => _oldQuorums.IsPhase1Quorum(_answered) && _oldQuorums.BlocksPhase1(_answered);
 
     public static Props Props(ReplicaContext context, LogOptions options) =>
         Akka.Actor.Props.Create(() => new LogSyncActor(context, options));
@@ -60,7 +62,7 @@ internal sealed class LogSyncActor : UntypedActor, IWithTimers
         {
             case RolesStarted when _context.Epoch.IsJoint || !_context.Epoch.Voters.Contains(_context.Self):
                 Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval);
-                Ask();
+                QueryOldVoters();
                 break;
             case Tick:
                 OnTick();
@@ -101,14 +103,14 @@ internal sealed class LogSyncActor : UntypedActor, IWithTimers
             _round++;
         }
 
-        Ask();
+        QueryOldVoters();
     }
 
-    private void Ask()
+    private void QueryOldVoters()
     {
-        foreach (var member in _old.Members)
+        foreach (var member in _oldQuorums.Members)
         {
-            if (!_answered.Contains(_old.IndexOf(member)))
+            if (!_answered.Contains(_oldQuorums.IndexOf(member)))
             {
                 _context.Links.Send(member, new SyncQuery(_context.Self, _round));
             }
@@ -117,7 +119,7 @@ internal sealed class LogSyncActor : UntypedActor, IWithTimers
 
     private void OnAnswer(SyncAnswer answer)
     {
-        var member = _old.IndexOf(answer.From);
+        var member = _oldQuorums.IndexOf(answer.From);
         if (member < 0 || answer.Slot < 0 || answer.Promised.Counter >= Ballot.LargestCounter)
         {
             return;
@@ -147,8 +149,8 @@ internal sealed class LogSyncActor : UntypedActor, IWithTimers
         else
         {
             // The learner first asks a peer that has answered.
-            var peer = _old.Members.FirstOrDefault(
-                member => member != _context.Self && _answered.Contains(_old.IndexOf(member)), _context.Self);
+            var peer = _oldQuorums.Members.FirstOrDefault(
+                member => member != _context.Self && _answered.Contains(_oldQuorums.IndexOf(member)), _context.Self);
             _context.Role(_options.Roles.Learner).Tell(new CommitSeen(_bound, peer), Self);
         }
     }

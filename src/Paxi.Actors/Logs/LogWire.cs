@@ -52,7 +52,7 @@ internal static class LogWire
     private static SyncAnswer ReadSyncAnswer(ref WireReader reader, ReplicaId from) =>
         new(from, reader.VarInt(), reader.VarInt(), reader.Ballot());
 
-    // Chunks and HasMore come last, and are omitted if they have their defaults, as da70e9b6 omits them.
+    // Chunks and HasMore come last, and are omitted if they have their defaults, as in the previous release (da70e9b6).
 
     private static void WriteCatchUp(CatchUp message, WireWriter writer)
     {
@@ -95,6 +95,7 @@ internal static class LogWire
     /// <summary>Reads entries in the format of <see cref="WriteEntries"/>.</summary>
     public static LogEntry[] ReadEntries(ref WireReader reader)
     {
+        // A ballot of 8 bytes, and at least one byte each for the slot, the command count and the payload length.
         const int MinEntryBytes = 11;
         var entries = new LogEntry[reader.Count(MinEntryBytes)];
         for (var index = 0; index < entries.Length; index++)

@@ -17,21 +17,24 @@ internal sealed class SnapshotInstaller(
     private readonly CatchUpSession _session = fetcher.Session;
     private SnapshotArrival? _arrival;
 
-    /// <summary>A replacement neither takes the state back nor overwrites the durable snapshot.</summary>
-    private long LowestReplacement => Math.Max(applied.Slot, _store.DurableSlot + 1);
+    /// <summary>
+    /// The lowest slot of a snapshot that may replace a diverged state. An older one would move execution backward, or
+    /// overwrite the durable snapshot.
+    /// </summary>
+    private long MinReplacementSlot => Math.Max(applied.Slot, _store.DurableSlot + 1);
 
     /// <inheritdoc cref="IRepairedLearner.ReplaceState"/>
     public void ReplaceState(ReplicaId[] sources, Action<ReplicaId, long> request)
     {
         EndDownload();
-        _session.BeginReplacement(sources, peer => request(peer, LowestReplacement));
+        _session.BeginReplacement(sources, peer => request(peer, MinReplacementSlot));
         fetcher.RequestNext();
     }
 
     public void OnChunk(SnapshotChunk chunk)
     {
         if (_store.IsInstalling
-            || (_session.IsReplacingState && (chunk.Slot < LowestReplacement || !_session.MayAsk(chunk.From))))
+            || (_session.IsReplacingState && (chunk.Slot < MinReplacementSlot || !_session.MayAsk(chunk.From))))
         {
             return;
         }
@@ -54,7 +57,7 @@ internal sealed class SnapshotInstaller(
         }
         else if (_session.OnChunk(chunk, out var isValid) is { } download)
         {
-            Add(download, chunk);
+            AddChunk(download, chunk);
         }
         else if (!isValid)
         {
@@ -101,7 +104,7 @@ internal sealed class SnapshotInstaller(
         }
     }
 
-    /// <summary>The download is complete or was abandoned.</summary>
+    /// <summary>Releases a download that is complete or was abandoned.</summary>
     public void EndDownload()
     {
         Dispose();
@@ -112,13 +115,13 @@ internal sealed class SnapshotInstaller(
 
     public void Dispose() => _arrival?.Dispose();
 
-    private void Add(SnapshotDownload download, SnapshotChunk chunk)
+    private void AddChunk(SnapshotDownload download, SnapshotChunk chunk)
     {
-        List<JournalWrite> unused = [];
+        List<JournalWrite> cleanupWrites = [];
         if (_arrival?.Download != download)
         {
             EndDownload();
-            unused = _store.DropUnused();
+            cleanupWrites = _store.DropUnused();
             _arrival = new SnapshotArrival(download, applied.State.BeginRestore());
             _store.BeginDownload(download.Slot);
             snapshots.ReportAvailability();
@@ -128,9 +131,9 @@ internal sealed class SnapshotInstaller(
         {
             foreach (var part in download.Take(chunk))
             {
-                JournalWrite[] writes = [.. unused, _arrival.Add(part)];
+                JournalWrite[] writes = [.. cleanupWrites, _arrival.Add(part)];
                 context.Journal.Tell(new Persist(writes, new ChunkWritten(_arrival, part.Length)), host.Self);
-                unused.Clear();
+                cleanupWrites.Clear();
             }
 
             if (download.IsComplete)

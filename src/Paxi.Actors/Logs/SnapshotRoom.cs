@@ -3,9 +3,10 @@ using Paxi.Actors.Journal;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// Keeps writes from taking the disk space of the next snapshot, because only a snapshot frees the log and deleted
-/// keys. Space that something else takes counts only gradually, since it often returns: a replaced snapshot, for
-/// example, stays on the disk until the next compaction.
+/// Computes the disk space that client writes must leave for the next snapshot, because only a snapshot frees the log
+/// and deleted keys. If something other than the log uses up space, the reservation takes effect only gradually,
+/// because that space is often freed again: a replaced snapshot, for example, stays on the disk until the next
+/// compaction.
 /// </summary>
 internal sealed class SnapshotRoom(DiskBudget disk)
 {

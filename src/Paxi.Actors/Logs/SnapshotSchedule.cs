@@ -6,6 +6,7 @@ namespace Paxi.Actors.Logs;
 /// is. The first snapshot after a start is staggered by the replica's index, so that the replicas do not all write at
 /// the same time.
 /// </summary>
+/// <param name="place">The index of this replica among the voters.</param>
 /// <param name="isOnDisk">Whether the log is on disk, so that it can grow without using memory.</param>
 internal sealed class SnapshotSchedule(LogOptions options, int place, int members, bool isOnDisk)
 {
@@ -42,8 +43,10 @@ internal sealed class SnapshotSchedule(LogOptions options, int place, int member
     private bool _isFirst = true;
     private bool _wasPostponed;
     private double _nextFactor = 1;
-    private LogGrowth _log;
-    private LogGrowth _logInSnapshot;
+
+    /// <summary>The entries that were executed since the last snapshot began.</summary>
+    private LogGrowth _growth;
+    private LogGrowth _growthInSnapshot;
     private long _failedSlot;
 
     /// <summary>Counts an executed entry, and returns whether a snapshot is due.</summary>
@@ -61,34 +64,35 @@ internal sealed class SnapshotSchedule(LogOptions options, int place, int member
         var minLogBytes = Math.Max(
             length / SizeRatio,
             isOnDisk && length >= CostlyBytes ? Math.Min(length * SizeRatio, MaxCostlyLogBytes) : 0);
-        if (isOnDisk && length > MaxCostlyLogBytes && _log.Commands < FewCommands && !keepsOlderLog)
+        if (isOnDisk && length > MaxCostlyLogBytes && _growth.Commands < FewCommands && !keepsOlderLog)
         {
             minLogBytes = Math.Max(minLogBytes, Math.Min(length, MaxLongLogBytes));
         }
 
-        var hasBytes = _log.Bytes >= options.SnapshotEveryBytes * factor;
+        var hasBytes = _growth.Bytes >= options.SnapshotEveryBytes * factor;
         if (hasBytes && !keepsOlderLog && IsPostponed(length, stateBytes))
         {
             (hasBytes, _wasPostponed) = (false, true);
         }
 
         return (slots >= options.SnapshotEverySlots * factor || hasBytes)
-            && (_log.Bytes >= minLogBytes * _nextFactor || slots >= MaxSlots);
+            && (_growth.Bytes >= minLogBytes * _nextFactor || slots >= MaxSlots);
     }
 
     /// <summary>Counts entries that were executed without a call of <see cref="IsDue"/>.</summary>
-    public void Add(LogGrowth growth) => _log = _log.Plus(growth);
+    public void Add(LogGrowth growth) => _growth = _growth.Plus(growth);
 
     /// <summary>Continues with the counters of the previous epoch.</summary>
     public void Follow(SnapshotSchedule last) =>
-        (_log, _isFirst, _failedSlot, _nextFactor) = (last._log, last._isFirst, last._failedSlot, last._nextFactor);
+        (_growth, _isFirst, _failedSlot, _nextFactor) =
+            (last._growth, last._isFirst, last._failedSlot, last._nextFactor);
 
     /// <summary>
     /// A snapshot has begun. One large delete can end a postponement on all replicas, so the next one is staggered.
     /// </summary>
     public void Begin() =>
-        (_logInSnapshot, _log, _isFirst, _nextFactor, _wasPostponed) =
-            (_log, default, false, _wasPostponed ? _firstFactor : 1, false);
+        (_growthInSnapshot, _growth, _isFirst, _nextFactor, _wasPostponed) =
+            (_growth, default, false, _wasPostponed ? _firstFactor : 1, false);
 
     /// <summary>
     /// Records a downloaded snapshot. The next one is due sooner, because this replica and the sender would otherwise
@@ -101,7 +105,7 @@ internal sealed class SnapshotSchedule(LogOptions options, int place, int member
     }
 
     /// <summary>Records that the running snapshot was abandoned, so its entries count again.</summary>
-    public void GiveUp() => Add(_logInSnapshot);
+    public void GiveUp() => Add(_growthInSnapshot);
 
     /// <summary>Records a failure. An attempt may cost as much as a snapshot, so the next waits as long.</summary>
     public void Fail(long slot) => _failedSlot = slot;
@@ -122,9 +126,9 @@ internal sealed class SnapshotSchedule(LogOptions options, int place, int member
         var scale = (SizeRatio + _firstFactor) / (SizeRatio + 1);
 
         // A restart executes the whole log.
-        var isReplayFast = _log.Writes < FewCommands * scale
-            && _log.Bytes < Math.Min(MaxPostponement * options.SnapshotEveryBytes, MaxLongLogBytes) * scale;
-        var freesLittle = length + _log.Bytes < (stateBytes + (stateBytes / SizeRatio)) * scale;
+        var isReplayFast = _growth.Writes < FewCommands * scale
+            && _growth.Bytes < Math.Min(MaxPostponement * options.SnapshotEveryBytes, MaxLongLogBytes) * scale;
+        var freesLittle = length + _growth.Bytes < (stateBytes + (stateBytes / SizeRatio)) * scale;
         return isReplayFast && freesLittle;
     }
 }

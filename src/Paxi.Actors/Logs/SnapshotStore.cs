@@ -45,10 +45,10 @@ internal sealed class SnapshotStore(
     private const int MaxBytesPerCommit = 4 << 20;
 
     /// <summary>The durable snapshots, from the oldest to the newest.</summary>
-    private readonly List<Stored> _stored = [];
+    private readonly List<StoredSnapshot> _stored = [];
 
     private readonly SnapshotRoom _room = new(context.DiskBudget);
-    private Writing? _writing;
+    private SnapshotWrite? _writing;
     private TimeSpan _nextWarning;
 
     /// <summary>The slot of the last header that went to the journal; older snapshots may be deleted already.</summary>
@@ -122,7 +122,7 @@ internal sealed class SnapshotStore(
     /// <param name="chunkBytes">The size of every chunk except the last.</param>
     public void Keep(SnapshotHeader header, int chunkBytes)
     {
-        _stored.Add(new Stored(header, chunkBytes));
+        _stored.Add(new StoredSnapshot(header, chunkBytes));
         _committedSlot = header.Slot;
         context.Usage.LastSnapshotBytes = header.Length;
     }
@@ -163,7 +163,7 @@ internal sealed class SnapshotStore(
     {
         Abandon();
         var unused = DropUnused();
-        var writing = _writing = new Writing(slot, isInstall, options.ChunkBytes)
+        var writing = _writing = new SnapshotWrite(slot, isInstall, options.ChunkBytes)
         {
             Rows = new SnapshotRows(slot, ballot),
             LogHash = Log?.Hash.At(slot),
@@ -222,8 +222,8 @@ internal sealed class SnapshotStore(
     {
         Abandon();
         DownloadSlot = null;
-        _writing = new Writing(header.Slot, isInstall: true, chunkBytes);
-        Complete(_writing, header, self);
+        _writing = new SnapshotWrite(header.Slot, isInstall: true, chunkBytes);
+        WriteHeader(_writing, header, self);
     }
 
     /// <summary>Continues the snapshot after a write. Returns its slot if it is now durable, or else null.</summary>
@@ -305,22 +305,22 @@ internal sealed class SnapshotStore(
             return;
         }
 
-        if (_stored.Find(stored => stored.Header.Slot == request.Slot && !stored.IsDamaged) is not { } asked)
+        if (_stored.Find(stored => stored.Header.Slot == request.Slot && !stored.IsDamaged) is not { } requested)
         {
             if (_stored.Count == 0)
             {
                 return;
             }
 
-            asked = _stored[^1];
+            requested = _stored[^1];
         }
 
-        var header = asked.Header;
+        var header = requested.Header;
         var offset = request.Slot == header.Slot && request.Offset >= 0 && request.Offset < header.Length
             ? request.Offset
             : 0;
-        asked.AskedAt = now();
-        if (ReadChunk(asked, (int)(offset / asked.ChunkBytes)) is { } part)
+        requested.AskedAt = now();
+        if (ReadChunk(requested, (int)(offset / requested.ChunkBytes)) is { } part)
         {
             if (Log is not null && header.LogHash is { } hash)
             {
@@ -329,7 +329,7 @@ internal sealed class SnapshotStore(
 
             context.Links.Send(request.From, new SnapshotChunk(
                 context.Self, header.Slot, header.Ballot, offset, header.Length, header.Hash,
-                part.AsMemory((int)(offset % asked.ChunkBytes))));
+                part.AsMemory((int)(offset % requested.ChunkBytes))));
         }
     }
 
@@ -358,7 +358,7 @@ internal sealed class SnapshotStore(
         return context.DiskBudget.Fits(bytes);
     }
 
-    private byte[]? ReadChunk(Stored stored, int number)
+    private byte[]? ReadChunk(StoredSnapshot stored, int number)
     {
         try
         {
@@ -384,7 +384,7 @@ internal sealed class SnapshotStore(
     }
 
     /// <summary>Stops serving the snapshot, and starts a repair unless a newer one has replaced it.</summary>
-    private void MarkDamaged(Stored stored, string cause)
+    private void MarkDamaged(StoredSnapshot stored, string cause)
     {
         stored.IsDamaged = true;
         if (stored.Header.Slot == _committedSlot)
@@ -397,15 +397,15 @@ internal sealed class SnapshotStore(
 
     /// <summary>The older snapshots that peers still use, within the limits of retention.</summary>
     /// <param name="newest">The slot of the new snapshot.</param>
-    private List<Stored> SelectRetained(long newest) =>
+    private List<StoredSnapshot> SelectRetained(long newest) =>
     [
         .. _stored.Where(static stored => !stored.IsDamaged)
             .Where(stored => stored.AskedAt is { } at && now() - at < RetentionTime
                 && stored.Newer < MaxNewer && newest - stored.Header.Slot < MaxRetainedSlots).TakeLast(MaxRetained),
     ];
 
-    /// <param name="before">Writes that precede the chunks in the same commit.</param>
-    private void WriteNext(Writing writing, IActorRef self, List<JournalWrite>? before = null)
+    /// <param name="leadingWrites">Writes that precede the chunks in the same commit.</param>
+    private void WriteNext(SnapshotWrite writing, IActorRef self, List<JournalWrite>? leadingWrites = null)
     {
         var rows = writing.Rows!;
         if (writing.Parts is null)
@@ -413,7 +413,7 @@ internal sealed class SnapshotStore(
             writing.AwaitsCommit = !writing.IsInstall && MayCommit?.Invoke(writing.Slot) == false;
             if (!writing.AwaitsCommit)
             {
-                Complete(writing, rows.End() with { LogHash = writing.LogHash }, self);
+                WriteHeader(writing, rows.End() with { LogHash = writing.LogHash }, self);
             }
 
             return;
@@ -448,7 +448,8 @@ internal sealed class SnapshotStore(
         while (writing is { BacklogBytes: > 0, Parts: not null }
             && (writes.Count + 1L) * options.ChunkBytes <= MaxBytesPerCommit);
 
-        context.Journal.Tell(new Persist(before is null ? writes : [.. before, .. writes], writing), self);
+        context.Journal.Tell(
+            new Persist(leadingWrites is null ? writes : [.. leadingWrites, .. writes], writing), self);
     }
 
     /// <summary>
@@ -480,7 +481,7 @@ internal sealed class SnapshotStore(
         failed(slot, fault);
     }
 
-    private void Complete(Writing writing, SnapshotHeader header, IActorRef self)
+    private void WriteHeader(SnapshotWrite writing, SnapshotHeader header, IActorRef self)
     {
         // The log may be truncated up to the stored snapshot, so an older one would lose the slots in between. A
         // damaged snapshot is exempt: its repair may install an older one, and then fetch those slots.
@@ -502,7 +503,7 @@ internal sealed class SnapshotStore(
         context.Journal.Tell(new Persist(writes, writing), self);
     }
 
-    private sealed class Stored(SnapshotHeader header, int chunkBytes)
+    private sealed class StoredSnapshot(SnapshotHeader header, int chunkBytes)
     {
         public SnapshotHeader Header { get; } = header;
 
@@ -516,7 +517,7 @@ internal sealed class SnapshotStore(
         public int Newer { get; set; }
     }
 
-    private sealed class Writing(long slot, bool isInstall, int chunkBytes) : IDisposable
+    private sealed class SnapshotWrite(long slot, bool isInstall, int chunkBytes) : IDisposable
     {
         /// <summary>One buffer for each chunk of a commit.</summary>
         private readonly List<ArrayBufferWriter<byte>> _buffers = [];
@@ -550,7 +551,7 @@ internal sealed class SnapshotStore(
         public SnapshotHeader? Header { get; set; }
 
         /// <summary>The older snapshots that remain after this one is durable.</summary>
-        public List<Stored> Retained { get; set; } = [];
+        public List<StoredSnapshot> Retained { get; set; } = [];
 
         /// <summary>Selects the buffer for a chunk of this commit. The previous commit no longer uses any.</summary>
         public void TakeBuffer(int index)

@@ -5,9 +5,10 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// Lets a restart read the log once. The keeper must scan all votes before it answers anybody, and keeps only the
-/// newest in memory. This class executes the decided entries as they leave memory, and the learner then takes over the
-/// state. If the learner is created first, nothing is executed here, and it reads those entries again.
+/// Speeds up a restart by reading the log once instead of twice. The keeper (the role that stores the log) must scan
+/// all votes before it answers anybody, and keeps only the newest in memory. This class executes the decided entries as
+/// they leave memory, and the learner then takes over the state. If the learner is created first, nothing is executed
+/// here, and it reads those entries again.
 /// </summary>
 /// <remarks>The two roles share it without a lock, because the roles of a replica run one at a time.</remarks>
 internal sealed class StartupReplay
@@ -30,7 +31,7 @@ internal sealed class StartupReplay
     {
         try
         {
-            if (entry.Slot == snapshot + 1 && _state is null && !_isFinished && AppliesTo(context, options))
+            if (entry.Slot == snapshot + 1 && _state is null && !_isFinished && CanReplayEarly(context, options))
             {
                 _state = new AppliedState(context, options, previousEpoch: null);
                 _state.Restore();
@@ -62,7 +63,7 @@ internal sealed class StartupReplay
     /// <summary>
     /// Custom state machines and the states of groups send messages while they execute, which needs running roles.
     /// </summary>
-    private static bool AppliesTo(ReplicaContext context, LogOptions options) =>
+    private static bool CanReplayEarly(ReplicaContext context, LogOptions options) =>
         options.Roles.KeeperReplaysLog
         && context is { LogName: "", StoreMonitor: not null, MachineMonitor: null, HasRetainedStateMachine: false }
         && IWrappedMachine.StoreWithin(context.OwnStateMachine) is not null;

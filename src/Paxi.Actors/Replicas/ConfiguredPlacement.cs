@@ -26,7 +26,7 @@ internal static class ConfiguredPlacement
         }
     }
 
-    /// <summary>Replaces the grid with one that any voters satisfy.</summary>
+    /// <summary>Replaces the settings of the grid quorums with those that any voters satisfy.</summary>
     public static Config WithoutGrid(Config settings) =>
         ConfigurationFactory.ParseString("grid { fz = 0, fn = -1 }").WithFallback(settings);
 
@@ -66,7 +66,7 @@ internal static class ConfiguredPlacement
 
     private static string? DescribeDifference(Placement configured, Placement used)
     {
-        if (!Allows(configured.Default, used.Default))
+        if (!RuleMatches(configured.Default, used.Default))
         {
             return $"grid.fz = {configured.ZoneFaults}, but the cluster uses {used.Default.ZoneFaultsText}";
         }
@@ -77,12 +77,12 @@ internal static class ConfiguredPlacement
         }
 
         var hasSameRules = configured.Rules.Length == used.Rules.Length
-            && configured.Rules.Zip(used.Rules, Allows).All(static isAllowed => isAllowed);
+            && configured.Rules.Zip(used.Rules, RuleMatches).All(static isAllowed => isAllowed);
         return configured.Rules.IsEmpty || hasSameRules ? null : "other placement rules than the cluster";
     }
 
-    /// <summary>Settings that give a rule no number for fz contradict no number.</summary>
-    private static bool Allows(PlacementRule configured, PlacementRule used) =>
+    /// <summary>A configured rule with an automatic fz (tolerated zone failures) matches any fz.</summary>
+    private static bool RuleMatches(PlacementRule configured, PlacementRule used) =>
         configured.Prefix == used.Prefix && configured.Zones.SequenceEqual(used.Zones)
         && (configured.IsAutomatic || configured.ZoneFaults == used.ZoneFaults);
 }

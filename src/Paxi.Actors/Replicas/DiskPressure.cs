@@ -17,9 +17,10 @@ internal sealed class DiskPressure
     private TimeSpan _pause = s_minPause;
     private TimeSpan _notBefore;
 
-    /// <summary>The bytes that were not live data after the last run.</summary>
-    private long _leftBytes;
+    /// <summary>The stored bytes in excess of the live state after the last compaction.</summary>
+    private long _excessBytes;
 
+    /// <summary>Whether free space is below 1.5 times the need plus a margin, and enough can be freed.</summary>
     public bool IsDue(DiskSpace space, long stateBytes, TimeSpan now)
     {
         if (space.FreeBytes > (space.NeededFor(stateBytes) / 2 * 3) + MarginBytes)
@@ -27,20 +28,20 @@ internal sealed class DiskPressure
             return false;
         }
 
-        // What the last run has left is only tried again after a pause, because it may be live data after all.
-        var gain = space.StoredBytes - stateBytes - (now < _notBefore ? _leftBytes : 0);
-        return gain >= MinGain(space, stateBytes);
+        // The excess that the last compaction left counts again only after a pause, because it may be live data.
+        var reclaimable = space.StoredBytes - stateBytes - (now < _notBefore ? _excessBytes : 0);
+        return reclaimable >= MinBytesToFree(space, stateBytes);
     }
 
     public void OnRunEnded(DiskSpace space, long stateBytes, TimeSpan now)
     {
-        var left = Math.Max(0, space.StoredBytes - stateBytes);
-        var isUnchanged = Math.Abs(left - _leftBytes) < MinGain(space, stateBytes) && now >= _notBefore;
+        var excess = Math.Max(0, space.StoredBytes - stateBytes);
+        var isUnchanged = Math.Abs(excess - _excessBytes) < MinBytesToFree(space, stateBytes) && now >= _notBefore;
         _pause = isUnchanged ? TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, s_maxPause.Ticks)) : s_minPause;
-        (_leftBytes, _notBefore) = (left, now + _pause);
+        (_excessBytes, _notBefore) = (excess, now + _pause);
     }
 
-    /// <summary>A run writes at most four times what it frees, unless the reserve is in use.</summary>
-    private static long MinGain(DiskSpace space, long stateBytes) =>
+    /// <summary>A compaction writes at most four times what it frees, unless the disk reserve is in use.</summary>
+    private static long MinBytesToFree(DiskSpace space, long stateBytes) =>
         Math.Max(space.ReserveBytes, space.RoomForWrites < 0 ? 0 : stateBytes) / 4;
 }

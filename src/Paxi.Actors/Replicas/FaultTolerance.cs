@@ -21,7 +21,7 @@ internal sealed record FaultTolerance(string Prefix, FailureCount Zones, Failure
     /// A protocol's rule can only be tried on each set of failures. This many sets of one size cover every failure of
     /// up to 11 voters or zones.
     /// </summary>
-    private const int MaxSets = 500;
+    private const int MaxFailureSets = 500;
 
     public string Description => (Zones.Count, Voters.Count) switch
     {
@@ -73,7 +73,7 @@ internal sealed record FaultTolerance(string Prefix, FailureCount Zones, Failure
         {
             foreach (var (tried, failed) in Subsets(units.Length, size).Index())
             {
-                if (tried == MaxSets)
+                if (tried == MaxFailureSets)
                 {
                     return new(size - 1, IsExact: false);
                 }

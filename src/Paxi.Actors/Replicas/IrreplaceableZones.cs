@@ -1,8 +1,8 @@
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Zones whose loss the requests survive, but the membership does not: every change of the voters needs a majority of
-/// them, whatever the protocol's quorums are.
+/// Zones after whose loss the cluster still serves requests, but cannot replace the lost voters. Every membership
+/// change needs a majority of the voters, whatever the protocol's quorums are.
 /// </summary>
 /// <param name="Inside">The number of voters in these zones.</param>
 /// <param name="Outside">The number of the other voters.</param>

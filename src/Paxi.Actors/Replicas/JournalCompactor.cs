@@ -15,9 +15,9 @@ internal sealed record JournalCompacted(string? Error) : INoSerializationVerific
 
 /// <summary>
 /// Shrinks the journal, and so the memory that a restart needs, after the store has shrunk. Snapshots and RocksDB's own
-/// compactions are paced by writes, so an idle replica would keep deleted data forever. A run begins on request, when
-/// the store has lost half of its size, and under <see cref="DiskPressure"/>. If the state cannot be saved, the run
-/// fails, but still removes the records that were deleted earlier.
+/// compactions are paced by writes, so an idle replica would keep deleted data forever. A run (the steps below) begins
+/// on request, when the store has lost half of its size, and under <see cref="DiskPressure"/>. If the state cannot be
+/// saved, the run fails, but still removes the records that were deleted earlier.
 /// <code>
 /// Step         Waits until
 /// Saving       the roles have stored their present state, as a snapshot or as checkpoints
@@ -51,9 +51,9 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     private readonly DiskPressure _pressure = new();
 
     /// <summary>The requests for the next run. The current one may have saved an earlier state.</summary>
-    private List<IActorRef> _waiting = [];
+    private List<IActorRef> _nextRequesters = [];
 
-    private List<IActorRef> _served = [];
+    private List<IActorRef> _currentRequesters = [];
     private Step _step;
     private TimeSpan _beganAt;
     private TimeSpan _notBefore;
@@ -82,7 +82,7 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     private static TimeSpan Now => Context.System.Clock().MonotonicClock;
 
     /// <summary>A requested run leaves no deleted value in the files. An automatic one only frees space.</summary>
-    private bool Erases => _served.Count > 0;
+    private bool Erases => _currentRequesters.Count > 0;
 
     private DiskSpace? Space => ((IMeasuredStore)store).Space;
 
@@ -99,11 +99,11 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
                 Check();
                 ScheduleCheck();
                 break;
-            case CompactJournal when _waiting.Count >= MaxWaiting:
+            case CompactJournal when _nextRequesters.Count >= MaxWaiting:
                 Sender.Tell(new JournalCompacted($"{MaxWaiting} requests wait for a compaction already"));
                 break;
             case CompactJournal:
-                _waiting.Add(Sender);
+                _nextRequesters.Add(Sender);
                 BeginIfRequested();
                 break;
             case RolesRestarted when _step is Step.Saving or Step.Deleting or Step.Syncing:
@@ -127,7 +127,7 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
                 Compact("the replica has stopped; see its log");
                 break;
             case JournalCompacted result when _step is Step.Compacting:
-                End(new JournalCompacted(_saveError ?? result.Error));
+                EndRun(new JournalCompacted(_saveError ?? result.Error));
                 break;
         }
     }
@@ -138,7 +138,8 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
     {
         if (_step is not (Step.Idle or Step.Compacting) && Now - _beganAt > s_timeout)
         {
-            End(new JournalCompacted($"the replica has not saved its state within {s_timeout.TotalMinutes} minutes"));
+            EndRun(new JournalCompacted(
+                $"the replica has not saved its state within {s_timeout.TotalMinutes} minutes"));
         }
 
         // The size still changes quickly while keys are being deleted, or while the replica loads them.
@@ -148,25 +149,26 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
         if (_step is Step.Idle && isSteady && Now >= _notBefore && _peak - size >= Math.Max(size, MinFreedBytes))
         {
             _notBefore = Now + s_pause;
-            Begin();
+            BeginRun();
         }
         else if (_step is Step.Idle && Space is { } space && _pressure.IsDue(space, usage.SavedBytes, Now))
         {
-            Begin();
+            BeginRun();
         }
     }
 
     private void BeginIfRequested()
     {
-        if (_step is Step.Idle && _waiting.Count > 0)
+        if (_step is Step.Idle && _nextRequesters.Count > 0)
         {
-            Begin();
+            BeginRun();
         }
     }
 
-    private void Begin()
+    private void BeginRun()
     {
-        (_served, _waiting, _beganAt, _earlierPeak, _peak) = (_waiting, [], Now, _peak, usage.Bytes);
+        (_currentRequesters, _nextRequesters, _beganAt, _earlierPeak, _peak) =
+            (_nextRequesters, [], Now, _peak, usage.Bytes);
         Save();
     }
 
@@ -183,7 +185,7 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
         store.Compact(Erases, error => self.Tell(new JournalCompacted(error), ActorRefs.NoSender));
     }
 
-    private void End(JournalCompacted result)
+    private void EndRun(JournalCompacted result)
     {
         if (result.Error is null)
         {
@@ -201,7 +203,7 @@ internal sealed class JournalCompactor(RocksDbJournalStore store, StoreUsage usa
         }
 
         _step = Step.Idle;
-        _served.ForEach(asker => asker.Tell(result));
+        _currentRequesters.ForEach(asker => asker.Tell(result));
         BeginIfRequested();
     }
 

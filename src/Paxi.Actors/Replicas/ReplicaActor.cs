@@ -63,7 +63,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
     private static readonly TimeSpan s_diskInterval = TimeSpan.FromSeconds(1);
 
     private readonly ReplicaStart _start;
-    private readonly TrackedJournal _tracked;
+    private readonly TrackedJournal _trackedJournal;
     private readonly ContextFactory _contexts;
     private readonly ReplicaChildren _children;
     private readonly StatusReporter _status;
@@ -83,12 +83,12 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
     public ReplicaActor(ReplicaStart start, IActorRef links)
     {
         (_start, _epoch) = (start, start.FirstEpoch);
-        _tracked = new TrackedJournal(start.Store);
+        _trackedJournal = new TrackedJournal(start.Store);
         var disk = new DiskWatch(start.Self, start.Settings.GetTimeSpan("election-timeout"), _log);
         var orderlyStop = new GracefulShutdown(Self, start.Protocol);
-        _contexts = new ContextFactory(start, links, _tracked, disk, Context.System.Clock());
-        _children = new ReplicaChildren(start, Context, links, _tracked, disk, _contexts, orderlyStop, _log);
-        _status = new StatusReporter(start, Context, Timers, links, _children, _tracked, disk);
+        _contexts = new ContextFactory(start, links, _trackedJournal, disk, Context.System.Clock());
+        _children = new ReplicaChildren(start, Context, links, _trackedJournal, disk, _contexts, orderlyStop, _log);
+        _status = new StatusReporter(start, Context, Timers, links, _children, _trackedJournal, disk);
         _requests = new AdminRequests(start, Context, links, _children, orderlyStop);
     }
 
@@ -104,7 +104,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
         try
         {
             var nonce = _contexts.Random.Fork("run").NextUInt64();
-            _tracked.Start(nonce, _start.Address ?? OwnAddress.HostPort(), mayHaveMoved: _start.AnnouncesMove);
+            _trackedJournal.Start(nonce, _start.Address ?? OwnAddress.HostPort(), mayHaveMoved: _start.AnnouncesMove);
         }
         catch (JournalException damage)
         {
@@ -113,8 +113,8 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         var leases = new LeaseSettings(_start.Settings.GetTimeSpan("lease.duration"), _start.Agreed.Fingerprint);
-        _oldLeasesEnd = Context.System.Clock().MonotonicClock + leases.WaitAfter(_tracked.Leases);
-        _tracked.Leases = leases;
+        _oldLeasesEnd = Context.System.Clock().MonotonicClock + leases.WaitAfter(_trackedJournal.Leases);
+        _trackedJournal.Leases = leases;
         _children.Initialize();
         OpenJournal();
     }
@@ -164,7 +164,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
             case VoteDenied denied:
                 OnVoteDenied(denied);
                 break;
-            case JournalRefused refused when _tracked.StopReason is null:
+            case JournalRefused refused when _trackedJournal.StopReason is null:
                 OnGuardEvent(new GuardEvent.Diverged(refused.Reason));
                 break;
             case JournalRefused:
@@ -186,7 +186,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
                 Stop(new DiskFull(full.Reason));
                 break;
             case JournalFull:
-            case RestartDue when _phase is DiskFull && _tracked.Space is { RoomForSnapshots: < 0 }:
+            case RestartDue when _phase is DiskFull && _trackedJournal.Space is { RoomForSnapshots: < 0 }:
                 break;
             case InjectFault when _start.Access?.IsLocalOnly(Permissions.Faults) == true && IsFromOtherMachine():
                 _log.Warning("Replica {0} refuses a fault from {1}: {2}", _start.Self, Sender, OpenAccess.Refusal);
@@ -270,7 +270,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
 
         Enter(new OpeningJournal(_phase.Reason));
         var self = Self;
-        _tracked.Commit([], fault => self.Tell(new JournalOpened(fault)));
+        _trackedJournal.Commit([], fault => self.Tell(new JournalOpened(fault)));
     }
 
     private void OnJournalOpened(JournalOpened opened)
@@ -285,7 +285,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
         try
         {
             inputs = StartupInputs.Read(_start);
-            _tracked.Identify(inputs.JournalId);
+            _trackedJournal.Identify(inputs.JournalId);
         }
         catch (JournalException damage)
         {
@@ -302,7 +302,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
                 _start.Self, _epoch);
         }
 
-        if (_tracked.StopReason is { } divergence)
+        if (_trackedJournal.StopReason is { } divergence)
         {
             _children.StartLinksWithoutRoles(identity, _epoch, peers: _epoch);
             StopAsDiverged(divergence);
@@ -310,7 +310,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         var journal = _children.StartJournal();
-        if (_tracked.MovedFrom is not { } address)
+        if (_trackedJournal.MovedFrom is not { } address)
         {
             StartEpochs(journal, startup, identity);
             return;
@@ -352,7 +352,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
                 _start.Observer.Disputes(_start.Self, peer, reason);
                 break;
             case GuardEvent.Diverged(var reason):
-                _tracked.Stop(reason);
+                _trackedJournal.Stop(reason);
                 StopAsDiverged(reason);
                 break;
         }
@@ -563,10 +563,10 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (_tracked.StopReason is not null)
+        if (_trackedJournal.StopReason is not null)
         {
             // Stores the reason. If this write is lost, the peers stop the replica again after its next start.
-            _tracked.Commit([], static _ => { });
+            _trackedJournal.Commit([], static _ => { });
         }
 
         Enter(new Stopped(stopping.Reason, stopping.RestartAfter));

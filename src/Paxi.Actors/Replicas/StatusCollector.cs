@@ -11,19 +11,19 @@ internal sealed class StatusCollector : UntypedActor
     private readonly ReplicaId _id;
     private readonly ReplicaState _state;
     private readonly string _reason;
-    private readonly IReadOnlyList<IActorRef> _asked;
+    private readonly IReadOnlyList<IActorRef> _roles;
     private readonly RoleStatus?[] _answers;
-    private readonly IActorRef _asker;
+    private readonly IActorRef _requester;
     private readonly HealthRules? _health;
-    private int _missing;
+    private int _missingAnswers;
 
     public StatusCollector(
         ReplicaId id, ReplicaState state, string reason, IReadOnlyList<IActorRef> asked, IActorRef asker,
         HealthRules? health)
     {
-        (_id, _state, _reason, _asked, _asker, _health) = (id, state, reason, asked, asker, health);
+        (_id, _state, _reason, _roles, _requester, _health) = (id, state, reason, asked, asker, health);
         _answers = new RoleStatus?[asked.Count];
-        _missing = asked.Count;
+        _missingAnswers = asked.Count;
     }
 
     public static Props Props(
@@ -33,7 +33,7 @@ internal sealed class StatusCollector : UntypedActor
 
     protected override void PreStart()
     {
-        foreach (var role in _asked)
+        foreach (var role in _roles)
         {
             role.Tell(StatusQuery.Instance);
         }
@@ -46,17 +46,17 @@ internal sealed class StatusCollector : UntypedActor
         switch (message)
         {
             case RoleStatus status:
-                for (var index = 0; index < _asked.Count; index++)
+                for (var index = 0; index < _roles.Count; index++)
                 {
-                    if (_answers[index] is null && _asked[index].Equals(Sender))
+                    if (_answers[index] is null && _roles[index].Equals(Sender))
                     {
                         _answers[index] = status;
-                        _missing--;
+                        _missingAnswers--;
                         break;
                     }
                 }
 
-                if (_missing == 0)
+                if (_missingAnswers == 0)
                 {
                     Finish();
                 }
@@ -75,7 +75,7 @@ internal sealed class StatusCollector : UntypedActor
     {
         var access = RemoteAccess.Find(Context.System)?.CompareRules()?.ToRole();
         var status = new ReplicaStatus(_id, _state, _reason, [.. _answers.Append(access).OfType<RoleStatus>()]);
-        _asker.Tell(status with { Reason = _health?.FindProblem(status.Parse()) ?? _reason });
+        _requester.Tell(status with { Reason = _health?.FindProblem(status.Parse()) ?? _reason });
         Context.Stop(Self);
     }
 }

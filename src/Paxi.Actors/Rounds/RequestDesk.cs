@@ -25,7 +25,7 @@ public readonly record struct ClientRequest(
 /// detect repeated commands itself.
 /// </summary>
 /// <param name="maxCommands">The maximum number of commands in progress. More are refused as overloaded.</param>
-/// <param name="maxBytes">Their maximum total size. An idle desk admits a batch of any size.</param>
+/// <param name="maxBytes">Their maximum total size. A batch of any size fits while none is in progress.</param>
 public sealed class RequestDesk(ReplicaContext context, int maxCommands, long maxBytes)
 {
     private ResultBlocks? _results;
@@ -102,12 +102,12 @@ public sealed class RequestDesk(ReplicaContext context, int maxCommands, long ma
         }
         catch (WireFormatException fault)
         {
-            Count(request);
+            CountAsOpen(request);
             Answer(request, CommandStatus.Invalid, fault.Message);
             return;
         }
 
-        Count(request);
+        CountAsOpen(request);
         if (request.Body.IsEmpty)
         {
             Answer(request, CommandStatus.Done, default(ReadOnlySpan<byte>));
@@ -117,7 +117,7 @@ public sealed class RequestDesk(ReplicaContext context, int maxCommands, long ma
         requests.Add(request);
     }
 
-    private void Count(in ClientRequest request)
+    private void CountAsOpen(in ClientRequest request)
     {
         Open++;
         _bytes += request.Body.Length;

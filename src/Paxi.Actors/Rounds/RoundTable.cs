@@ -25,13 +25,15 @@ public sealed class RoundTable(
     private const int MaxBackOffTicks = 2;
 
     private readonly OpenRounds<Round> _open = new(context);
+
+    /// <summary>A tick is one call of <see cref="Repeat"/>, which happens every half interval.</summary>
     private readonly int _timeoutTicks = (int)Math.Max(2, 2 * timeout.Ticks / interval.Ticks);
 
     /// <summary>
     /// The last round number. A response from before a restart must not count for a new round. The numbers are not
     /// stored, so they start at a random 48-bit value, which makes a collision very unlikely.
     /// </summary>
-    private long _last = context.Random($"rounds of {name}").NextInt64(1L << 48);
+    private long _lastNumber = context.Random($"rounds of {name}").NextInt64(1L << 48);
 
     /// <summary>The age at which the last round ended. Retransmissions wait this much longer.</summary>
     private int _backOffTicks;
@@ -41,7 +43,7 @@ public sealed class RoundTable(
     public int Count => _open.Count;
 
     /// <summary>Returns a new round number.</summary>
-    public long Next() => ++_last;
+    public long Next() => ++_lastNumber;
 
     /// <summary>
     /// Opens a round, and sends its request to <see cref="Round.First"/> or to all members, including this replica.

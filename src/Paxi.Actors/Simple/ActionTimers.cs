@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace Paxi.Actors.Simple;
 
 /// <summary>
-/// At most one timer for each action. Postponing a timer does not touch the scheduler, because protocols postpone
-/// their election timer for every message from the leader.
+/// The timers of a <see cref="SimpleReplica"/>, at most one for each action. Postponing a timer does not touch the
+/// scheduler, because protocols postpone their election timer for every message from the leader.
 /// </summary>
 internal sealed class ActionTimers(IWithTimers actor, ITimeProvider clock)
 {

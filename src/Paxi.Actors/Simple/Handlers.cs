@@ -3,7 +3,7 @@ using System.Reflection;
 
 namespace Paxi.Actors.Simple;
 
-/// <summary>The methods named <c>On</c> of one replica class, by the type of their parameter.</summary>
+/// <summary>The message handlers of a <see cref="SimpleReplica"/> (methods named <c>On</c>), by type.</summary>
 internal sealed class Handlers
 {
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public

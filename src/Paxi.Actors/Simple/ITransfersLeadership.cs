@@ -2,8 +2,8 @@ namespace Paxi.Actors.Simple;
 
 /// <summary>
 /// A <see cref="LogReplica{TState}"/> that implements this interface gets leadership transfer: on request, before an
-/// orderly stop, and to preferred zones. The kernel selects the successor, waits until the log is committed, and calls
-/// <see cref="LogReplica{TState}.OnStepDown"/> at the leader.
+/// orderly stop, and to preferred zones. Paxi's runtime selects the successor, waits until the log is committed, and
+/// calls <see cref="LogReplica{TState}.OnStepDown"/> at the leader.
 /// </summary>
 public interface ITransfersLeadership
 {

@@ -18,9 +18,9 @@ internal sealed class KeyRequests : BatchSplitter
 
     /// <summary>Empty between calls of <see cref="Apply"/>.</summary>
     private readonly ReplicatedObjects _objects;
-    private readonly byte[] _absent;
+    private readonly byte[] _absentValue;
     private readonly Dictionary<ObjectKey, Requests> _byKey = [];
-    private readonly List<(ObjectKey Key, long Sequence, ReadOnlyMemory<byte> Body)> _split = [];
+    private readonly List<(ObjectKey Key, long Sequence, ReadOnlyMemory<byte> Body)> _splitCommands = [];
     private long _bytes;
 
     /// <param name="begin">Called when a key's next batch is ready.</param>
@@ -30,7 +30,7 @@ internal sealed class KeyRequests : BatchSplitter
     {
         (_context, _options, _begin) = (context, options, begin);
         _objects = new ReplicatedObjects(machine, options.Log.Sessions);
-        _absent = ValueOf(new ObjectKey(""));
+        _absentValue = ValueOf(new ObjectKey(""));
     }
 
     /// <summary>The number of unanswered commands.</summary>
@@ -50,19 +50,19 @@ internal sealed class KeyRequests : BatchSplitter
 
     public byte[] Apply(ObjectKey key, byte[] value)
     {
-        var requests = Find(key);
+        var requests = FindInProgress(key);
         requests.Results = new ResultBlocks(requests.Current.Count);
-        _objects.ReadObject(key, value.Length == 0 ? _absent : value);
+        _objects.ReadObject(key, value.Length == 0 ? _absentValue : value);
         _objects.Execute([key], requests.Current, requests.Results);
         var changed = ValueOf(key);
-        _objects.ReadObject(key, _absent);
+        _objects.ReadObject(key, _absentValue);
         return changed;
     }
 
     /// <summary>Ends the key's current batch, and returns its results.</summary>
     public Executed End(ObjectKey key)
     {
-        var requests = Find(key);
+        var requests = FindInProgress(key);
         var results = requests.Results
             ?? throw new InvalidOperationException($"Call Apply for the key '{key}' before Reply.");
         (Commands, _bytes) = (Commands - requests.Current.Count, _bytes - requests.Current.Payload.Length);
@@ -97,13 +97,13 @@ internal sealed class KeyRequests : BatchSplitter
             return (CommandStatus.Invalid, "this protocol supports only commands on a single key"u8.ToArray());
         }
 
-        _split.Add((objects[0], sequence, body));
+        _splitCommands.Add((objects[0], sequence, body));
         return null;
     }
 
     protected override void GiveParts(ulong session, long lowest, Batch batch, bool isWhole)
     {
-        foreach (var (key, sequence, body) in _split)
+        foreach (var (key, sequence, body) in _splitCommands)
         {
             if (!_byKey.TryGetValue(key, out var requests))
             {
@@ -115,13 +115,14 @@ internal sealed class KeyRequests : BatchSplitter
             (Commands, _bytes) = (Commands + 1, _bytes + part.Payload.Length);
         }
 
-        _split.ForEach(command => Continue(command.Key));
-        _split.Clear();
+        _splitCommands.ForEach(command => Continue(command.Key));
+        _splitCommands.Clear();
     }
 
-    private Requests Find(ObjectKey key) => _byKey.GetValueOrDefault(key) is { Current.IsNoOp: false } requests
-        ? requests
-        : throw new InvalidOperationException($"The key '{key}' has no request. Wait for OnRequest.");
+    private Requests FindInProgress(ObjectKey key) =>
+        _byKey.GetValueOrDefault(key) is { Current.IsNoOp: false } requests
+            ? requests
+            : throw new InvalidOperationException($"The key '{key}' has no request. Wait for OnRequest.");
 
     private byte[] ValueOf(ObjectKey key)
     {

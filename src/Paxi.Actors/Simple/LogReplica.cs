@@ -10,8 +10,9 @@ namespace Paxi.Actors.Simple;
 
 /// <summary>
 /// A replica of a protocol in which a leader orders all commands in one log. The protocol elects the
-/// <see cref="Leader"/>, replicates the <see cref="Log"/> and commits its entries. The kernel forwards requests to the
-/// leader, batches them, executes each exactly once, and provides snapshots, watches, leases and locks.
+/// <see cref="Leader"/>, replicates the <see cref="Log"/> and commits its entries. Paxi's runtime (the "kernel")
+/// forwards requests to the leader, batches them, executes each exactly once, and provides snapshots, watches, leases
+/// and locks.
 /// </summary>
 /// <typeparam name="TState">
 /// A sealed record of what must survive a crash besides the log, such as the term and the vote. It may have the same

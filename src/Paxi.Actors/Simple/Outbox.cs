@@ -4,8 +4,9 @@ using Paxi.Actors.Journal;
 namespace Paxi.Actors.Simple;
 
 /// <summary>
-/// Collects the writes and the effects of a handler. The writes go to the journal as one atomic commit. The effects,
-/// such as messages, happen in their order when that commit and all earlier ones are durable.
+/// Ensures that a <see cref="SimpleReplica"/> sends nothing before its state is durable. It collects the writes and the
+/// effects of a handler. The writes go to the journal as one atomic commit. The effects, such as messages, happen in
+/// their order when that commit and all earlier ones are durable.
 /// </summary>
 internal sealed class Outbox(IActorRef journal, IActorRef self)
 {
@@ -28,7 +29,7 @@ internal sealed class Outbox(IActorRef journal, IActorRef self)
     {
         _current.Writes.Add(write);
         _needsCommit = true;
-        Count(write.Key.Length + write.Value.Length);
+        CountItem(write.Key.Length + write.Value.Length);
     }
 
     /// <summary>Makes later effects wait for writes that other code has already sent to the journal.</summary>
@@ -38,7 +39,7 @@ internal sealed class Outbox(IActorRef journal, IActorRef self)
     public void WhenDurable(Action effect, int bytes = 0)
     {
         _current.Effects.Add(effect);
-        Count(bytes);
+        CountItem(bytes);
     }
 
     /// <summary>Submits the writes and effects of the handler that has just ended.</summary>
@@ -80,7 +81,7 @@ internal sealed class Outbox(IActorRef journal, IActorRef self)
         return true;
     }
 
-    private void Count(int bytes)
+    private void CountItem(int bytes)
     {
         (_current.Items, _current.Bytes) = (_current.Items + 1, _current.Bytes + bytes);
         (_items, _bytes) = (_items + 1, _bytes + bytes);

@@ -8,8 +8,8 @@ namespace Paxi.Actors.Simple;
 
 /// <summary>
 /// The log of a <see cref="LogReplica{TState}"/>. Its slots are numbered from 1 and have no gaps. Changes are visible
-/// at once and become durable in the background. The kernel executes committed entries, answers their clients, takes
-/// snapshots and discards the entries that these cover.
+/// at once and become durable in the background. Paxi's runtime (the "kernel") executes committed entries, answers
+/// their clients, takes snapshots and discards the entries that these cover.
 /// </summary>
 /// <remarks>
 /// The protocol must keep the log matching property: two logs that have the same term in a slot are equal up to that
@@ -37,7 +37,7 @@ public sealed class ReplicatedLog
             _snapshot = (header.Slot, header.Ballot.Counter);
             if (Committed <= header.Slot && Last > header.Slot && !FollowsSnapshot())
             {
-                Drop(Math.Max(header.Slot, Committed + 1));
+                DropFrom(Math.Max(header.Slot, Committed + 1));
             }
         }
     }
@@ -142,7 +142,7 @@ public sealed class ReplicatedLog
                 + $"but the log would be truncated at slot {slot}, which is committed.");
         }
 
-        Drop(slot);
+        DropFrom(slot);
     }
 
     /// <summary>
@@ -160,7 +160,7 @@ public sealed class ReplicatedLog
         }
 
         _committing = slot;
-        _outbox.WhenDurable(() => Execute(slot));
+        _outbox.WhenDurable(() => PassToLearner(slot));
         return true;
     }
 
@@ -180,14 +180,15 @@ public sealed class ReplicatedLog
         if (message is Learned learned)
         {
             // The log is unchanged up to the first entry that it lacks or that conflicts.
-            var first = learned.Entries.FirstOrDefault(entry => entry.Slot > Committed && !Has(entry.Slot, entry.Term));
+            var first =
+                learned.Entries.FirstOrDefault(entry => entry.Slot > Committed && !HasTerm(entry.Slot, entry.Term));
             wasChanged = first.Slot > 0 && learned.Entries[0].Slot <= Committed + 1;
-            Drop(wasChanged ? first.Slot : long.MaxValue);
+            DropFrom(wasChanged ? first.Slot : long.MaxValue);
         }
         else if (message is SnapshotDurable snapshot && snapshot.Slot > _snapshot.Slot)
         {
-            wasChanged = snapshot.Slot > Committed && !Has(snapshot.Slot, snapshot.Ballot.Counter);
-            Drop(wasChanged ? snapshot.Slot : long.MaxValue);
+            wasChanged = snapshot.Slot > Committed && !HasTerm(snapshot.Slot, snapshot.Ballot.Counter);
+            DropFrom(wasChanged ? snapshot.Slot : long.MaxValue);
             _snapshot = (snapshot.Slot, snapshot.Ballot.Counter);
         }
 
@@ -202,9 +203,9 @@ public sealed class ReplicatedLog
         return isHandled;
     }
 
-    private bool Has(long slot, long term) => _keeper.BallotAt(slot).Counter == term;
+    private bool HasTerm(long slot, long term) => _keeper.BallotAt(slot).Counter == term;
 
-    private void Drop(long slot)
+    private void DropFrom(long slot)
     {
         if (slot <= Last)
         {
@@ -213,7 +214,7 @@ public sealed class ReplicatedLog
         }
     }
 
-    private void Execute(long slot)
+    private void PassToLearner(long slot)
     {
         while (Committed < slot && _keeper.TryGet(Committed + 1, out var entry))
         {
@@ -227,7 +228,7 @@ public sealed class ReplicatedLog
     /// it. The journal then still has the conflicting entry in the snapshot's slot.
     /// </summary>
     private bool FollowsSnapshot() =>
-        Has(_snapshot.Slot + 1, _snapshot.Term)
+        HasTerm(_snapshot.Slot + 1, _snapshot.Term)
         || LogJournal.ReadBallot(_context.Store, _snapshot.Slot) is var stored
         && (stored.IsZero || stored.Counter == _snapshot.Term);
 }

@@ -9,7 +9,8 @@ using Paxi.Actors.Versioning;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Executes single commands, for the sessions of both <see cref="ReplicatedState"/> and <see cref="ObjectStates"/>.
+/// Executes one command at a time on the state machine, and answers a retry from its client session. It is shared by
+/// <see cref="ReplicatedState"/> and <see cref="ObjectStates"/>.
 /// </summary>
 internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, MachineGuard? guard)
 {
@@ -34,14 +35,14 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
     /// <summary>Executes a write. <see cref="Result"/> then has its result, or the reason why it was refused.</summary>
     public CommandStatus Write(ReadOnlySpan<byte> body) => Run(body, guard);
 
-    private CommandStatus Run(ReadOnlySpan<byte> body, MachineGuard? ofWrite)
+    private CommandStatus Run(ReadOnlySpan<byte> body, MachineGuard? writeGuard)
     {
         _result.ResetWrittenCount();
         try
         {
-            ofWrite?.BeforeWrite(body);
+            writeGuard?.BeforeWrite(body);
             machine.Execute(body, _result);
-            ofWrite?.AfterChange();
+            writeGuard?.AfterChange();
             return CommandStatus.Done;
         }
         catch (InvalidCommandException fault)
@@ -125,7 +126,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
         }
         else if (sequence - command.Lowest > maxOutstanding)
         {
-            results?.Add(sequence, CommandStatus.Invalid, TooFar(sequence, command.Lowest));
+            results?.Add(sequence, CommandStatus.Invalid, DescribeTooFarAhead(sequence, command.Lowest));
         }
         else if (session.TryFind(sequence, out var status, out var result))
         {
@@ -139,6 +140,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
         return true;
     }
 
+    /// <summary>Answers a command whose session is not open, with the lowest ID that may be opened.</summary>
     /// <param name="floor">The smallest id that may be opened.</param>
     public static void Expired(long sequence, ulong floor, ResultBlocks? results)
     {
@@ -147,7 +149,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
         results?.Add(sequence, CommandStatus.SessionExpired, bytes);
     }
 
-    private byte[] TooFar(long sequence, long lowest) =>
+    private byte[] DescribeTooFarAhead(long sequence, long lowest) =>
         Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture,
             $"sequence number {sequence} is more than {maxOutstanding} above the lowest outstanding one, {lowest}"));
 }

@@ -11,7 +11,7 @@ namespace Paxi.Actors.StateMachines;
 /// <param name="store">Null for a custom state machine, whose objects are never erased.</param>
 internal sealed class KeyInspector(IObjectStateMachine machine, KeyValueStore? store, SessionsByObject sessions)
 {
-    /// <summary>How far one sweep can raise a fence floor that is ahead of the clock.</summary>
+    /// <summary>How far one sweep can raise the lower bound of fencing tokens, if that is ahead of the clock.</summary>
     private const long MaxFenceStep = 1 << 16;
 
     /// <summary>The epoch's lower bound for new fencing tokens, and the clock; null to erase any token.</summary>
@@ -27,7 +27,7 @@ internal sealed class KeyInspector(IObjectStateMachine machine, KeyValueStore? s
 
         var versions = store.VersionsOf(key);
         var isUnused = versions.IsAbsent
-            || (LockOf(key, state: null) is { IsHeld: false } released && MayBecomeFloor(released.Fence));
+            || (LockOf(key, state: null) is { IsHeld: false } released && IsErasableToken(released.Fence));
 
         // An object that has evicted sessions cannot tell which of their commands it has executed.
         if (!isUnused || sessions.HasEvictedSessions(key))
@@ -52,7 +52,7 @@ internal sealed class KeyInspector(IObjectStateMachine machine, KeyValueStore? s
 
     /// <summary>Reads from an encoded state, or from the store if that is null. So does <see cref="LockOf"/>.</summary>
     public KeyRecord RecordOf(ObjectKey key, byte[]? state) =>
-        state is null ? store?.RecordOf(key) ?? default : RecordIn(state, out _);
+        state is null ? store?.RecordOf(key) ?? default : DecodeRecord(state, out _);
 
     public LockRecord? LockOf(ObjectKey key, byte[]? state)
     {
@@ -67,12 +67,12 @@ internal sealed class KeyInspector(IObjectStateMachine machine, KeyValueStore? s
             return versions.IsAbsent ? null : LockRecord.ParseHeader(versions.Newest, out _);
         }
 
-        RecordIn(state, out var newest);
+        DecodeRecord(state, out var newest);
         return LockRecord.ParseHeader(newest.Span, out _);
     }
 
     /// <param name="newest">The key's value; empty if it has none.</param>
-    private KeyRecord RecordIn(byte[] state, out ReadOnlyMemory<byte> newest)
+    private KeyRecord DecodeRecord(byte[] state, out ReadOnlyMemory<byte> newest)
     {
         newest = default;
         if (store is null || state.Length <= ObjectStateCodec.ChecksumBytes)
@@ -102,7 +102,7 @@ internal sealed class KeyInspector(IObjectStateMachine machine, KeyValueStore? s
     /// the token must not exceed <see cref="ClockFloor"/>, from which a restored cluster continues. If the bound is
     /// already ahead of the clock, every new token is too, and a small step above the bound is allowed instead.
     /// </summary>
-    private bool MayBecomeFloor(long fence)
+    private bool IsErasableToken(long fence)
     {
         if (FenceLimit is not var (floor, clock))
         {

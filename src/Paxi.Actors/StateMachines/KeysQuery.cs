@@ -29,7 +29,7 @@ namespace Paxi.Actors.StateMachines;
 /// <param name="wantsKeys">False to query only the quorums.</param>
 internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeeded
 {
-    private const string HasRevisions = "its store has begun revisions meanwhile";
+    private const string RevisionsRefusal = "its store has begun revisions meanwhile";
 
     /// <summary>The memory that a key takes in addition to its bytes.</summary>
     private const int KeyOverhead = 40;
@@ -37,10 +37,10 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
     /// <summary>The number of keys that are sampled to choose the end of an overfull page.</summary>
     private const int Samples = 64;
 
-    private readonly Queue<IActorRef> _next = new();
+    private readonly Queue<IActorRef> _remainingRoles = new();
     private readonly List<QuorumSystem> _quorums = [];
-    private readonly KeyValueStore _reader = new();
-    private readonly List<ObjectKey> _ofCommand = [];
+    private readonly KeyValueStore _commandParser = new();
+    private readonly List<ObjectKey> _commandKeys = [];
     private long _bytes;
 
     /// <summary>The lowest key of this page; by default the lowest possible key.</summary>
@@ -126,7 +126,7 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
                 Keys.Add(key);
                 if ((_bytes += key.Length + KeyOverhead) > MaxBytes)
                 {
-                    Shorten();
+                    ShrinkPage();
                 }
             }
         }
@@ -163,12 +163,12 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
     }
 
     /// <summary>Queues a role to receive the query after those that are already queued.</summary>
-    public void AlsoAsk(IActorRef role) => _next.Enqueue(role);
+    public void AlsoAsk(IActorRef role) => _remainingRoles.Enqueue(role);
 
     /// <summary>Sends the query to the next role, or back to the original sender.</summary>
     /// <param name="asker">The sender with which the query arrived.</param>
     public void PassOn(IActorRef asker) =>
-        (Refusal is null && _next.TryDequeue(out var role) ? role : asker).Tell(this, asker);
+        (Refusal is null && _remainingRoles.TryDequeue(out var role) ? role : asker).Tell(this, asker);
 
     /// <summary>Adds the keys of a key-value store. With any other state machine, the query is refused.</summary>
     public void Add(IStateMachine machine)
@@ -176,7 +176,7 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
         var store = IWrappedMachine.StoreWithin(machine);
         if (store is not { Notification.Revision: 0 })
         {
-            Refuse(store is null ? "its state machine is not the key-value store" : HasRevisions);
+            Refuse(store is null ? "its state machine is not the key-value store" : RevisionsRefusal);
         }
         else if (Report is not null)
         {
@@ -194,7 +194,7 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
     /// <summary>
     /// Leaves about half of the keys to later pages. It samples instead of sorting, because it blocks a role.
     /// </summary>
-    private void Shorten()
+    private void ShrinkPage()
     {
         while (Keys.Count > 1 && _bytes > MaxBytes - (MaxBytes / 4))
         {
@@ -222,15 +222,15 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
     {
         if (StoreBodies.CodeOf(command) == StoreCode.MarkedBegin)
         {
-            Refuse(HasRevisions);
+            Refuse(RevisionsRefusal);
             return;
         }
 
         try
         {
-            _ofCommand.Clear();
-            _reader.ListObjects(command, _ofCommand);
-            Add(_ofCommand);
+            _commandKeys.Clear();
+            _commandParser.ListObjects(command, _commandKeys);
+            Add(_commandKeys);
         }
         catch (InvalidCommandException)
         {

@@ -3,7 +3,11 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Measures and expires the results that encoded <see cref="ObjectSessions"/> cache for retries.</summary>
+/// <summary>
+/// Measures and expires the results that an object caches for retries, directly in the encoding of
+/// <see cref="ObjectSessions"/>. A <see cref="ResultMark"/> selects the results to drop, by a highest sequence number
+/// for each session.
+/// </summary>
 internal static class ObjectResults
 {
     /// <summary>
@@ -51,7 +55,7 @@ internal static class ObjectResults
             writer.UInt64(id);
             writer.VarInt(lowest);
             writer.VarInt(entries);
-            var covered = CoveredIn(mark, id, ref next);
+            var covered = HighestCoveredSequence(mark, id, ref next);
             var (sequence, lastKept) = (lowest - 1, -1L);
             for (; entries > 0; entries--)
             {
@@ -80,7 +84,7 @@ internal static class ObjectResults
 
     /// <summary>The highest sequence number of the session that the mark covers, or -1.</summary>
     /// <param name="next">Where to continue in the mark; the sessions are looked up in ascending order.</param>
-    private static long CoveredIn(ResultMark mark, ulong session, ref int next)
+    private static long HighestCoveredSequence(ResultMark mark, ulong session, ref int next)
     {
         var covered = mark.Covered;
         while (next < covered.Length && covered[next].Session < session)

@@ -7,8 +7,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The sessions of one object in ascending order of ID, when they are too many or too large for
-/// <see cref="PackedSessions"/>.
+/// The client sessions of one object, which record the outcomes of its writes so that a retry takes effect once. This
+/// form is used when they are too many or too large for <see cref="PackedSessions"/>. The floor is the lowest ID that a
+/// new session may have.
 /// <code>
 /// sessions := floor varint, count varint, session{count}, ascending by id
 /// </code>
@@ -50,7 +51,7 @@ internal sealed class ObjectSessions(int maxSessions)
 
     /// <summary>For each session, the highest sequence number that would not be executed any more.</summary>
     public List<KeyValuePair<ulong, long>> HighestNumbers() =>
-        _sessions.ConvertAll(static session => KeyValuePair.Create(session.Id, HighestOf(session)));
+        _sessions.ConvertAll(static session => KeyValuePair.Create(session.Id, HighestSequence(session)));
 
     /// <inheritdoc cref="ObjectStates.TrimSessions"/>
     public void Trim(IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
@@ -59,10 +60,10 @@ internal sealed class ObjectSessions(int maxSessions)
         foreach (var (id, sequence) in retired)
         {
             // The session may have written again since the trim was proposed.
-            var index = Find(id);
-            if (index >= 0 && HighestOf(_sessions[index]) <= sequence)
+            var index = IndexOf(id);
+            if (index >= 0 && HighestSequence(_sessions[index]) <= sequence)
             {
-                Account(_sessions[index], -1);
+                AdjustTotals(_sessions[index], -1);
                 _sessions.RemoveAt(index);
             }
         }
@@ -71,13 +72,13 @@ internal sealed class ObjectSessions(int maxSessions)
     /// <summary>Finds or creates the session. Returns null if it is unknown and below the floor.</summary>
     public Session? Use(ulong id, long lowest)
     {
-        var index = Find(id);
+        var index = IndexOf(id);
         if (index >= 0)
         {
             var session = _sessions[index];
-            Account(session, -1);
+            AdjustTotals(session, -1);
             session.AdvanceTo(lowest);
-            Account(session, 1);
+            AdjustTotals(session, 1);
             return session;
         }
 
@@ -93,7 +94,7 @@ internal sealed class ObjectSessions(int maxSessions)
             return added;
         }
 
-        Forget();
+        EvictOldest();
         return id < Floor ? null : added;
     }
 
@@ -107,9 +108,9 @@ internal sealed class ObjectSessions(int maxSessions)
                 "only an open session executes commands", $"session {session.Id} is below the floor {Floor}");
         }
 
-        Account(session, -1);
+        AdjustTotals(session, -1);
         session.Add(sequence, status, result);
-        Account(session, 1);
+        AdjustTotals(session, 1);
 
         // Other sessions lose their results first, so that a dead client's unread results do not displace a live
         // client's.
@@ -117,14 +118,14 @@ internal sealed class ObjectSessions(int maxSessions)
         {
             if (!ReferenceEquals(_sessions[index], session))
             {
-                Drop(_sessions[index]);
+                DropExcessResults(_sessions[index]);
             }
         }
 
-        Drop(session);
+        DropExcessResults(session);
         while (_entries > MaxEntries)
         {
-            Forget();
+            EvictOldest();
         }
 
         return session.Id >= Floor;
@@ -174,10 +175,10 @@ internal sealed class ObjectSessions(int maxSessions)
             var session = new Session(id, 0);
             SessionCodec.ReadInto(session, id, ref reader);
             sessions._sessions.Add(session);
-            sessions.Account(session, 1);
+            sessions.AdjustTotals(session, 1);
         }
 
-        sessions.CutDown();
+        sessions.EnforceLimits();
         return sessions;
     }
 
@@ -190,52 +191,52 @@ internal sealed class ObjectSessions(int maxSessions)
             : throw new WireFormatException("the mark of an object's trimmed sessions has commands or lacks its epoch");
     }
 
-    private static long HighestOf(Session session) =>
+    private static long HighestSequence(Session session) =>
         session.Count > 0 ? session[session.Count - 1].Sequence : session.Lowest - 1;
 
-    private void CutDown()
+    private void EnforceLimits()
     {
         while (_sessions.Count > maxSessions || _entries > MaxEntries)
         {
-            Forget();
+            EvictOldest();
         }
 
         for (var index = 0; index < _sessions.Count; index++)
         {
-            Drop(_sessions[index]);
+            DropExcessResults(_sessions[index]);
         }
     }
 
     /// <summary>
     /// Drops results of this session, the lowest sequence numbers first, until the bound is kept or it has no more.
     /// </summary>
-    private void Drop(Session session)
+    private void DropExcessResults(Session session)
     {
-        Account(session, -1);
+        AdjustTotals(session, -1);
         while (_heldBytes + session.HeldBytes > MaxResultBytes && session.HeldBytes > 0)
         {
             session.DropOldest();
         }
 
-        Account(session, 1);
+        AdjustTotals(session, 1);
     }
 
     /// <summary>Evicts the session with the smallest ID, which is the oldest if IDs grow with time.</summary>
-    private void Forget()
+    private void EvictOldest()
     {
         var session = _sessions[0];
         _sessions.RemoveAt(0);
-        Account(session, -1);
+        AdjustTotals(session, -1);
         Floor = session.Id + 1;
     }
 
-    private void Account(Session session, int sign)
+    private void AdjustTotals(Session session, int sign)
     {
         _heldBytes += sign * session.HeldBytes;
         _entries += sign * session.Count;
     }
 
-    private int Find(ulong id)
+    private int IndexOf(ulong id)
     {
         var (low, high) = (0, _sessions.Count - 1);
         while (low <= high)

@@ -137,7 +137,8 @@ public abstract class ObjectStates
 
     /// <summary>
     /// Tells the replica that an object has a new decided state, after a slot or a restore, so that it can expire keys
-    /// and locks that have a time to live. Never call it for a state that is only tried or borrowed.
+    /// and locks that have a time to live. Never call it for a state that is only used for a dry run
+    /// (<see cref="Try"/>) or borrowed.
     /// </summary>
     /// <param name="key">The object.</param>
     /// <param name="state">What <see cref="WriteObject"/> wrote; null for the state that this instance has.</param>
@@ -153,8 +154,8 @@ public abstract class ObjectStates
     }
 
     /// <summary>
-    /// Tells the replica that all stored objects were read. It then no longer expires the keys that the last roles had
-    /// and that were erased from the journal since, because an expiry would create them again.
+    /// Tells the replica that all stored objects were read. It then no longer expires the keys that the roles knew
+    /// before they restarted and that were erased from the journal since, because an expiry would create them again.
     /// </summary>
     internal void ReportLoaded(Func<ObjectKey, bool> isAbsent) => Loaded?.Invoke(isAbsent);
 
@@ -185,8 +186,9 @@ public abstract class ObjectStates
     internal virtual int? ErasableBytes(ObjectKey key) => null;
 
     /// <summary>
-    /// An erased fencing token becomes the floor of all new locks, and any writer of a key can choose it. After this
-    /// call, a lock has no <see cref="ErasableBytes"/> if its token is far above both that floor and the time.
+    /// An erased fencing token becomes the lower bound for the tokens of all new locks, and any writer of a key can
+    /// choose it. After this call, a lock has no <see cref="ErasableBytes"/> if its token is far above both that bound
+    /// and the clock.
     /// </summary>
     internal virtual void LimitErasedFences(KeyGeneration generation, ITimeProvider clock)
     {

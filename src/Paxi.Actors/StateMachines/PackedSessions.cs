@@ -3,9 +3,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The sessions of one object in a single array, in the format of <see cref="ObjectSessions"/>. Almost every object
-/// uses this form, which is one allocation for the garbage collector to mark and has no spare capacity. Each write
-/// rewrites the whole array, so it is used only up to <see cref="MaxBytes"/>.
+/// The client sessions of one object in a single byte array, in the format of <see cref="ObjectSessions"/>. Almost
+/// every object uses this form, which is one allocation for the garbage collector to mark and has no spare capacity.
+/// Each write rewrites the whole array, so it is used only up to <see cref="MaxBytes"/>.
 /// </summary>
 internal static class PackedSessions
 {

@@ -34,7 +34,7 @@ internal sealed class ReplicatedObjects : ObjectStates
     private bool _isDryRun;
 
     /// <summary>The last write that a dry run has executed.</summary>
-    private WriteOutcome? _tried;
+    private WriteOutcome? _dryRunOutcome;
 
     /// <param name="machine">An empty state machine, which will hold the objects.</param>
     /// <param name="limits">The same on every replica.</param>
@@ -179,9 +179,9 @@ internal sealed class ReplicatedObjects : ObjectStates
         _writer.Clear();
         (keepsSessions ? sessions : new ObjectSessions(_sessions.MaxSessions)).Write(_writer.Buffer);
 
-        var own = reader.Raw(reader.Remaining);
-        var versions = VersionsIn(own);
-        _writer.Raw(own.Span[..^versions.Length]);
+        var machineBytes = reader.Raw(reader.Remaining);
+        var versions = VersionsIn(machineBytes);
+        _writer.Raw(machineBytes.Span[..^versions.Length]);
         if (!versions.IsEmpty)
         {
             // The count is followed by the values, the newest first.
@@ -264,7 +264,7 @@ internal sealed class ReplicatedObjects : ObjectStates
         _isDryRun = true;
         Execute(objects, batch, results);
         _isDryRun = false;
-        return Interlocked.Exchange(ref _tried, null);
+        return Interlocked.Exchange(ref _dryRunOutcome, null);
     }
 
     private ReadOnlyMemory<byte> MachineStateOf(ObjectKey key)
@@ -312,7 +312,7 @@ internal sealed class ReplicatedObjects : ObjectStates
             _cursor.Record(objects[0], command.Sequence, status, _runner.Result);
             if (_isDryRun)
             {
-                _tried = WriteOutcome.Of(in command, status, _runner.Result);
+                _dryRunOutcome = WriteOutcome.Of(in command, status, _runner.Result);
             }
             else
             {

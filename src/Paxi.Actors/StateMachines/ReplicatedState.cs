@@ -8,19 +8,19 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The state machine together with the sessions, so that a retried command takes effect once. The state depends only on
-/// the executed batches.
+/// The state machine together with the client sessions, so that a retried command takes effect once. The state depends
+/// only on the executed batches.
 /// <para>
 /// A command with an empty body opens its session and does nothing else; it ends as <see cref="CommandStatus.Done"/>
 /// with an empty result, however often it is executed. A read-only command needs no session, is executed every time,
 /// and leaves no trace: batches with and without their reads (<see cref="ReadFilter"/>) come to the same state. Every
 /// other command needs an open session, and its outcome is kept until the session's lowest outstanding number passes
-/// it. A block with such a command counts as a use of its session.
+/// it. A block (the commands of one session in a batch) with such a command counts as a use of its session.
 /// </para>
 /// <para>
-/// A sequence number is checked against the <c>lowest</c> of its own block, not that of the table, so that all
-/// duplicates of a block get the same outcome. A command that was refused as too far ahead cannot take effect later, as
-/// long as the client never resends it with a higher <c>lowest</c>.
+/// A sequence number is checked against the lowest outstanding number (<c>lowest</c>) of its own block, not that of the
+/// table, so that all duplicates of a block get the same outcome. A command that was refused as too far ahead cannot
+/// take effect later, as long as the client never resends it with a higher <c>lowest</c>.
 /// </para>
 /// <para>
 /// The sessions need a total order of all batches. A protocol that orders only conflicting commands, or each object
@@ -46,7 +46,7 @@ public class ReplicatedState
     private readonly MachineGuard? _guard;
     private readonly CommandRunner _runner;
     private SessionTable _sessions;
-    private int _captures;
+    private int _openSnapshots;
 
     /// <param name="machine">An empty state machine.</param>
     /// <param name="limits">The same on every replica.</param>
@@ -73,7 +73,7 @@ public class ReplicatedState
     internal MachineMonitor? MachineMonitor => _guard?.MachineMonitor;
 
     /// <summary>Whether a snapshot is being read in parts.</summary>
-    internal bool IsCaptured => _captures > 0;
+    internal bool IsCaptured => _openSnapshots > 0;
 
     /// <summary>Bytes of the state machine's snapshot when it was last hashed, or written or read as a whole.</summary>
     internal long KnownBytes { get; set; }
@@ -124,12 +124,12 @@ public class ReplicatedState
 
                 if (body.IsEmpty)
                 {
-                    Open(ref session, in reader, results);
+                    OpenSession(ref session, in reader, results);
                 }
                 else
                 {
                     session ??= _limits.OpensByUse ? _sessions.Open(reader.Session, reader.Lowest) : null;
-                    Write(session, in reader, results);
+                    ExecuteWrite(session, in reader, results);
                 }
             }
         }
@@ -231,9 +231,9 @@ public class ReplicatedState
         var sessions = _sessions.Capture();
         try
         {
-            var parts = Machine is IPartedStateMachine parted ? parted.BeginSnapshot() : SinglePart();
-            _captures++;
-            return new StateParts(Header, sessions, parts, () => _captures--);
+            var parts = Machine is IPartedStateMachine parted ? parted.BeginSnapshot() : BufferWholeSnapshot();
+            _openSnapshots++;
+            return new StateParts(Header, sessions, parts, () => _openSnapshots--);
         }
         catch
         {
@@ -261,7 +261,7 @@ public class ReplicatedState
             : new BufferedSnapshotTarget(Name, ReadSnapshot);
         return new StateTarget(
             _limits, target, version => MachineMonitor?.Require("a snapshot", version),
-            () => PreemptibleReader?.Dispose(), Restored);
+            () => PreemptibleReader?.Dispose(), OnRestored);
     }
 
     private void ReadSnapshot(ReadOnlyMemory<byte> snapshot)
@@ -270,14 +270,14 @@ public class ReplicatedState
         KnownBytes = snapshot.Length;
     }
 
-    private void Restored(SessionTable sessions, int version)
+    private void OnRestored(SessionTable sessions, int version)
     {
         _sessions = sessions;
         _guard?.Restore("a snapshot", version);
         _guard?.AfterChange();
     }
 
-    private BufferedSnapshotParts SinglePart()
+    private BufferedSnapshotParts BufferWholeSnapshot()
     {
         var writer = new SegmentWriter(Name, MaxWholeSnapshotBytes);
         Machine.WriteSnapshot(writer);
@@ -285,7 +285,7 @@ public class ReplicatedState
         return new BufferedSnapshotParts(writer.ToSegments());
     }
 
-    private void Open(ref Session? session, in BatchReader command, ResultBlocks? results)
+    private void OpenSession(ref Session? session, in BatchReader command, ResultBlocks? results)
     {
         session ??= _sessions.Open(command.Session, command.Lowest);
         if (session is null)
@@ -298,7 +298,7 @@ public class ReplicatedState
         }
     }
 
-    private void Write(Session? session, in BatchReader command, ResultBlocks? results)
+    private void ExecuteWrite(Session? session, in BatchReader command, ResultBlocks? results)
     {
         if (session is null)
         {

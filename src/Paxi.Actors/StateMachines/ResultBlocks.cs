@@ -5,8 +5,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Collects the results of a batch, encoded as in <see cref="Clients.ClientReplies"/>, and cuts them so that each piece
-/// fits a frame of the network.
+/// Collects the results of a batch, encoded as in <see cref="Clients.ClientReplies"/>, and splits them into blocks that
+/// each fit a network frame.
 /// </summary>
 public sealed class ResultBlocks(int commands)
 {
@@ -29,7 +29,7 @@ public sealed class ResultBlocks(int commands)
     private const int UsualResultBytes = 24;
     private const int MaxResultOverhead = 16;
 
-    private readonly List<(ulong Session, int Count, WireWriter Writer, Range Bytes)> _cuts = [];
+    private readonly List<(ulong Session, int Count, WireWriter Writer, Range Bytes)> _blocks = [];
     private WireWriter _writer = new(Math.Clamp(commands, 1, 65_536) * UsualResultBytes);
     private ulong _session;
     private int _count;
@@ -48,7 +48,7 @@ public sealed class ResultBlocks(int commands)
     {
         if (session != _session)
         {
-            Cut();
+            EndBlock();
             _session = session;
         }
     }
@@ -79,7 +79,7 @@ public sealed class ResultBlocks(int commands)
 
         if (_writer.Length - _start + size > MaxBlockBytes)
         {
-            Cut();
+            EndBlock();
         }
 
         if (_count == 0 && _writer.Length > 0 && _writer.Length + size > MaxBlockBytes)
@@ -124,14 +124,14 @@ public sealed class ResultBlocks(int commands)
         _omitted![^1].Sequences.Add(sequence);
     }
 
-    /// <summary>All pieces, in the order of the commands.</summary>
+    /// <summary>All blocks, in the order of the commands.</summary>
     public ResultBlock[] ToBlocks()
     {
-        Cut();
-        var blocks = new ResultBlock[_cuts.Count];
+        EndBlock();
+        var blocks = new ResultBlock[_blocks.Count];
         for (var index = 0; index < blocks.Length; index++)
         {
-            var (session, count, writer, bytes) = _cuts[index];
+            var (session, count, writer, bytes) = _blocks[index];
             blocks[index] = new ResultBlock(session, count, writer.WrittenMemory[bytes])
             {
                 Omitted = index == blocks.Length - 1 ? _omitted : null,
@@ -141,11 +141,11 @@ public sealed class ResultBlocks(int commands)
         return blocks;
     }
 
-    private void Cut()
+    private void EndBlock()
     {
         if (_count > 0)
         {
-            _cuts.Add((_session, _count, _writer, _start.._writer.Length));
+            _blocks.Add((_session, _count, _writer, _start.._writer.Length));
         }
 
         (_count, _start) = (0, _writer.Length);

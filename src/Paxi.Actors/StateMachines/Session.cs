@@ -17,10 +17,10 @@ internal sealed class Session
     private Entry[] _entries = [];
     private int _first;
     private byte[] _bytes = [];
-    private int _used;
+    private int _usedBytes;
 
     /// <summary>No entry before this one, counted from the first, holds a result that can be dropped.</summary>
-    private int _droppable;
+    private int _firstDroppable;
 
     public Session(ulong id, long lowest)
     {
@@ -52,8 +52,8 @@ internal sealed class Session
     public void Reset(ulong id, long lowest)
     {
         (Id, Lowest) = (id, lowest);
-        (Count, HeldBytes, _droppable) = (0, 0, 0);
-        Trim();
+        (Count, HeldBytes, _firstDroppable) = (0, 0, 0);
+        ReleaseLargeBuffers();
     }
 
     /// <summary>
@@ -77,12 +77,12 @@ internal sealed class Session
         for (; Count > 0 && _entries[_first].Sequence < lowest; _first++, Count--)
         {
             HeldBytes -= _entries[_first].Length;
-            _droppable = Math.Max(_droppable - 1, 0);
+            _firstDroppable = Math.Max(_firstDroppable - 1, 0);
         }
 
         if (Count == 0)
         {
-            Trim();
+            ReleaseLargeBuffers();
         }
 
         ShrinkIfSparse();
@@ -116,14 +116,14 @@ internal sealed class Session
         }
 
         MakeRoom(result.Length);
-        result.CopyTo(_bytes.AsSpan(_used));
+        result.CopyTo(_bytes.AsSpan(_usedBytes));
         var entries = _entries.AsSpan(_first, Count + 1);
         entries[index..^1].CopyTo(entries[(index + 1)..]);
-        entries[index] = new Entry(sequence, OffsetOf(_used, result.Length), result.Length, status);
+        entries[index] = new Entry(sequence, OffsetOf(_usedBytes, result.Length), result.Length, status);
         Count++;
-        _used += result.Length;
+        _usedBytes += result.Length;
         HeldBytes += result.Length;
-        _droppable = Math.Min(_droppable, index);
+        _firstDroppable = Math.Min(_firstDroppable, index);
     }
 
     /// <summary>
@@ -132,16 +132,16 @@ internal sealed class Session
     /// </summary>
     public void DropOldest()
     {
-        for (; _droppable < Count; _droppable++)
+        for (; _firstDroppable < Count; _firstDroppable++)
         {
-            ref var entry = ref _entries[_first + _droppable];
+            ref var entry = ref _entries[_first + _firstDroppable];
             if (entry.Length > 0)
             {
                 HeldBytes -= entry.Length;
                 var status = entry.Status == CommandStatus.Done ? CommandStatus.ResultDropped : entry.Status;
                 entry = new Entry(entry.Sequence, 0, 0, status);
                 _bytes = HeldBytes == 0 ? [] : _bytes;
-                _used = HeldBytes == 0 ? 0 : _used;
+                _usedBytes = HeldBytes == 0 ? 0 : _usedBytes;
                 ShrinkIfSparse();
                 return;
             }
@@ -189,9 +189,9 @@ internal sealed class Session
     }
 
     /// <summary>Releases large buffers. Called when the session has no entries.</summary>
-    private void Trim()
+    private void ReleaseLargeBuffers()
     {
-        (_first, _used) = (0, 0);
+        (_first, _usedBytes) = (0, 0);
         _bytes = _bytes.Length > MaxRetainedBytes ? [] : _bytes;
         _entries = _entries.Length > MaxRetainedEntries ? [] : _entries;
     }
@@ -208,7 +208,7 @@ internal sealed class Session
             (_entries, _first) = (entries, 0);
         }
 
-        if (bytes > _bytes.Length - _used)
+        if (bytes > _bytes.Length - _usedBytes)
         {
             Repack(HeldBytes + bytes);
         }
@@ -235,7 +235,7 @@ internal sealed class Session
             used += entry.Length;
         }
 
-        (_bytes, _used) = (packed, used);
+        (_bytes, _usedBytes) = (packed, used);
     }
 
     /// <summary>An empty result has offset 0, because the buffer may be released while its entry remains.</summary>

@@ -30,12 +30,12 @@ internal sealed class SessionCursor(SessionsByObject table, WireWriter writer)
     /// <param name="lowest">The client's lowest outstanding sequence number. Earlier results are dropped.</param>
     public void Open(ObjectKey key, ulong id, long lowest)
     {
-        var held = table.Find(key);
-        _bytesAtOpen = SessionsByObject.BytesOf(key, held);
-        _large = held as ObjectSessions;
+        var stored = table.Find(key);
+        _bytesAtOpen = SessionsByObject.BytesOf(key, stored);
+        _large = stored as ObjectSessions;
         if (_large is null)
         {
-            _packed = held is null ? PackedSessions.None : Unsafe.As<byte[]>(held);
+            _packed = stored is null ? PackedSessions.None : Unsafe.As<byte[]>(stored);
             _place = PackedSessions.Find(_packed, id);
             if (_place.IsFound && id != ObjectSessions.TrimMark)
             {
@@ -82,13 +82,13 @@ internal sealed class SessionCursor(SessionsByObject table, WireWriter writer)
     {
         if (_large is null && Current is not null)
         {
-            var before = _packed;
+            var oldPacked = _packed;
             _packed = PackedSessions.Replace(_packed, _place, _copy, writer);
             if (_packed.Length > PackedSessions.MaxBytes)
             {
                 ConvertToLarge(key);
             }
-            else if (!ReferenceEquals(before, _packed))
+            else if (!ReferenceEquals(oldPacked, _packed))
             {
                 table.SetUncounted(key, _packed);
             }

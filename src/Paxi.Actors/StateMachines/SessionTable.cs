@@ -20,8 +20,8 @@ namespace Paxi.Actors.StateMachines;
 /// </para>
 /// <para>
 /// Results are limited in bytes, per session and in total. Beyond a limit, the result is dropped but the command is
-/// still known to have been executed: <see cref="CommandStatus.ResultDropped"/>. The total follows the heap, so
-/// replicas may keep different results.
+/// still known to have been executed: <see cref="CommandStatus.ResultDropped"/>. The total limit depends on the size of
+/// the heap, so replicas may keep different results.
 /// </para>
 /// <code>
 /// table := floor u64, count varint, session{count}, the one used longest ago first
@@ -32,7 +32,7 @@ internal sealed class SessionTable(SessionLimits limits)
 {
     private readonly Dictionary<ulong, Session> _sessions = [];
     private readonly LinkedList<Session> _byUse = new();
-    private readonly LinkedList<Session> _holding = new();
+    private readonly LinkedList<Session> _withResults = new();
     private long _heldBytes;
     private CapturedSessions? _captured;
 
@@ -57,9 +57,9 @@ internal sealed class SessionTable(SessionLimits limits)
         if (lowest > session.Lowest)
         {
             _captured?.Save(session);
-            var before = session.HeldBytes;
+            var oldHeldBytes = session.HeldBytes;
             session.AdvanceTo(lowest);
-            Account(session, before);
+            OnResultsChanged(session, oldHeldBytes);
         }
 
         return session;
@@ -75,7 +75,7 @@ internal sealed class SessionTable(SessionLimits limits)
 
         while (_sessions.Count >= limits.MaxSessions)
         {
-            Forget(_byUse.First!.Value);
+            Evict(_byUse.First!.Value);
         }
 
         return Insert(new Session(id, lowest));
@@ -90,21 +90,21 @@ internal sealed class SessionTable(SessionLimits limits)
         }
 
         _captured?.Save(session);
-        var before = session.HeldBytes;
+        var oldHeldBytes = session.HeldBytes;
         session.Add(sequence, status, result);
         while (session.HeldBytes > limits.MaxSessionResultBytes)
         {
             session.DropOldest();
         }
 
-        Account(session, before);
+        OnResultsChanged(session, oldHeldBytes);
         while (_heldBytes > limits.MaxResultBytes)
         {
-            var oldest = _holding.First!.Value;
+            var oldest = _withResults.First!.Value;
             _captured?.Save(oldest);
-            before = oldest.HeldBytes;
+            oldHeldBytes = oldest.HeldBytes;
             oldest.DropOldest();
-            Account(oldest, before);
+            OnResultsChanged(oldest, oldHeldBytes);
         }
     }
 
@@ -143,7 +143,7 @@ internal sealed class SessionTable(SessionLimits limits)
 
         if (Count >= limits.MaxSessions)
         {
-            Forget(_byUse.First!.Value);
+            Evict(_byUse.First!.Value);
         }
 
         return Insert(new Session(id, lowest));
@@ -170,18 +170,18 @@ internal sealed class SessionTable(SessionLimits limits)
         _byUse.AddLast(session.Use);
         if (session.Holding.List is not null)
         {
-            _holding.Remove(session.Holding);
-            _holding.AddLast(session.Holding);
+            _withResults.Remove(session.Holding);
+            _withResults.AddLast(session.Holding);
         }
     }
 
-    private void Forget(Session session)
+    private void Evict(Session session)
     {
         _sessions.Remove(session.Id);
         _byUse.Remove(session.Use);
         if (session.Holding.List is not null)
         {
-            _holding.Remove(session.Holding);
+            _withResults.Remove(session.Holding);
         }
 
         _heldBytes -= session.HeldBytes;
@@ -189,17 +189,17 @@ internal sealed class SessionTable(SessionLimits limits)
     }
 
     /// <summary>Updates the byte count and the LRU list after a session's results have changed.</summary>
-    private void Account(Session session, int before)
+    private void OnResultsChanged(Session session, int oldHeldBytes)
     {
-        _heldBytes += session.HeldBytes - before;
+        _heldBytes += session.HeldBytes - oldHeldBytes;
         if (session.HeldBytes > 0 && session.Holding.List is null)
         {
             // Only the most recently used session gains a result, so it belongs at the end.
-            _holding.AddLast(session.Holding);
+            _withResults.AddLast(session.Holding);
         }
         else if (session.HeldBytes == 0 && session.Holding.List is not null)
         {
-            _holding.Remove(session.Holding);
+            _withResults.Remove(session.Holding);
         }
     }
 }

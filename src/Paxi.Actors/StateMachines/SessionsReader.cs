@@ -13,7 +13,7 @@ internal sealed class SessionsReader(SessionLimits limits)
     private long _entriesLeft;
     private ulong _floor;
     private Session? _session;
-    private long _last;
+    private long _lastSequence;
 
     /// <summary>The table that was read; valid once <see cref="TryRead"/> has returned true.</summary>
     public SessionTable Table { get; } = new(limits);
@@ -27,7 +27,7 @@ internal sealed class SessionsReader(SessionLimits limits)
         while (_sessionsLeft != 0 || _entriesLeft > 0)
         {
             var start = reader.Position;
-            if (!TryNext(reader))
+            if (!TryReadNext(reader))
             {
                 reader.Position = start;
                 return false;
@@ -38,24 +38,24 @@ internal sealed class SessionsReader(SessionLimits limits)
         return true;
     }
 
-    private bool TryNext(PartReader reader)
+    private bool TryReadNext(PartReader reader)
     {
         if (_sessionsLeft is null)
         {
-            return TryHead(reader);
+            return TryReadHeader(reader);
         }
 
-        return _entriesLeft > 0 ? TryEntry(reader) : TrySession(reader);
+        return _entriesLeft > 0 ? TryReadEntry(reader) : TryReadSession(reader);
     }
 
-    private bool TryHead(PartReader reader)
+    private bool TryReadHeader(PartReader reader)
     {
         var isRead = reader.TryUInt64(out _floor) & reader.TryVarInt(out var count);
         _sessionsLeft = isRead ? count : null;
         return isRead;
     }
 
-    private bool TrySession(PartReader reader)
+    private bool TryReadSession(PartReader reader)
     {
         if (!reader.TryUInt64(out var id) || !reader.TryVarInt(out var lowest) || !reader.TryVarInt(out _entriesLeft))
         {
@@ -64,12 +64,12 @@ internal sealed class SessionsReader(SessionLimits limits)
         }
 
         _session = Table.Restore(id, lowest);
-        _last = lowest - 1;
+        _lastSequence = lowest - 1;
         _sessionsLeft--;
         return true;
     }
 
-    private bool TryEntry(PartReader reader)
+    private bool TryReadEntry(PartReader reader)
     {
         if (!reader.TryVarInt(out var sequence) || !reader.TryByte(out var status)
             || !reader.TryBytes(Array.MaxLength, out var result))
@@ -77,9 +77,9 @@ internal sealed class SessionsReader(SessionLimits limits)
             return false;
         }
 
-        SessionCodec.CheckEntry(sequence, (CommandStatus)status, _last);
+        SessionCodec.CheckEntry(sequence, (CommandStatus)status, _lastSequence);
         Table.Record(_session!, sequence, (CommandStatus)status, result);
-        _last = sequence;
+        _lastSequence = sequence;
         _entriesLeft--;
         return true;
     }

@@ -3,7 +3,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The new state of an object, without the old versions of a key, which every replica has already.
+/// The new state of an object, as a delta that a protocol replicates instead of the command. It omits the old versions
+/// of a key, which every replica has already.
 /// <code>
 /// state := machine version varint, head bytes, added varint, values bytes, skipped varint, kept varint
 /// </code>

@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The snapshot of <see cref="ReplicatedState"/> in parts: sessions, then state machine, between the magic and the
-/// checksum.
+/// Writes the snapshot of <see cref="ReplicatedState"/> in parts, so that it need not fit in memory: the header, the
+/// sessions, the state machine, and the checksum.
 /// </summary>
 /// <param name="ended">Called once, on disposal.</param>
 internal sealed class StateParts(byte[] prefix, ISnapshotParts sessions, ISnapshotParts machine, Action ended)
@@ -14,9 +14,9 @@ internal sealed class StateParts(byte[] prefix, ISnapshotParts sessions, ISnapsh
     /// Bytes that the sessions or the state machine wrote and that are not read yet. They may write more than
     /// requested.
     /// </summary>
-    private readonly ArrayBufferWriter<byte> _made = new();
+    private readonly ArrayBufferWriter<byte> _buffer = new();
     private readonly RunningChecksum _checksum = new();
-    private int _read;
+    private int _readOffset;
     private Stage _stage;
     private Action? _ended = ended;
 
@@ -33,24 +33,24 @@ internal sealed class StateParts(byte[] prefix, ISnapshotParts sessions, ISnapsh
         ArgumentOutOfRangeException.ThrowIfLessThan(bytes, 1);
         for (var isShort = false; bytes > 0;)
         {
-            if (_read == _made.WrittenCount)
+            if (_readOffset == _buffer.WrittenCount)
             {
                 if (isShort || _stage == Stage.End)
                 {
                     break;
                 }
 
-                isShort = Make(bytes);
+                isShort = FillBuffer(bytes);
             }
 
-            var next = _made.WrittenSpan[_read..];
+            var next = _buffer.WrittenSpan[_readOffset..];
             next = next[..Math.Min(next.Length, bytes)];
             part.Write(next);
-            _read += next.Length;
+            _readOffset += next.Length;
             bytes -= next.Length;
         }
 
-        return _stage != Stage.End || _read < _made.WrittenCount;
+        return _stage != Stage.End || _readOffset < _buffer.WrittenCount;
     }
 
     public void Dispose()
@@ -63,30 +63,30 @@ internal sealed class StateParts(byte[] prefix, ISnapshotParts sessions, ISnapsh
 
     /// <summary>Writes approximately this many more bytes.</summary>
     /// <returns>True if the state machine wants to yield: it wrote less than requested, and has more.</returns>
-    private bool Make(int bytes)
+    private bool FillBuffer(int bytes)
     {
-        _read = 0;
-        _made.ResetWrittenCount();
+        _readOffset = 0;
+        _buffer.ResetWrittenCount();
         var stage = _stage;
         switch (stage)
         {
             case Stage.Magic:
-                _made.Write(prefix);
+                _buffer.Write(prefix);
                 _stage = Stage.Sessions;
                 break;
             case Stage.Sessions:
-                _stage = sessions.Write(_made, bytes) ? Stage.Sessions : Stage.Machine;
+                _stage = sessions.Write(_buffer, bytes) ? Stage.Sessions : Stage.Machine;
                 break;
             default:
-                _stage = machine.Write(_made, bytes) ? Stage.Machine : Stage.End;
+                _stage = machine.Write(_buffer, bytes) ? Stage.Machine : Stage.End;
                 break;
         }
 
-        _checksum.Add(_made.WrittenSpan);
-        var isShort = stage == Stage.Machine && _stage == Stage.Machine && _made.WrittenCount < bytes;
+        _checksum.Add(_buffer.WrittenSpan);
+        var isShort = stage == Stage.Machine && _stage == Stage.Machine && _buffer.WrittenCount < bytes;
         if (_stage == Stage.End)
         {
-            _checksum.Write(_made);
+            _checksum.Write(_buffer);
         }
 
         return isShort;

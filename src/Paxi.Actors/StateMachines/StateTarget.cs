@@ -26,7 +26,7 @@ internal sealed class StateTarget(
 
     public void Add(ReadOnlyMemory<byte> part)
     {
-        Refuse(_isBroken);
+        ThrowIfBroken(_isBroken);
         _isBroken = true;
         if (part.Length < RunningChecksum.Length)
         {
@@ -43,7 +43,7 @@ internal sealed class StateTarget(
 
     public void Complete()
     {
-        Refuse(_isBroken || !_hasSessions || !_checksum.Matches(_tail));
+        ThrowIfBroken(_isBroken || !_hasSessions || !_checksum.Matches(_tail));
         _isBroken = true;
         replacing();
         machine.Complete();
@@ -56,7 +56,7 @@ internal sealed class StateTarget(
         machine.Dispose();
     }
 
-    private static void Refuse(bool isBroken)
+    private static void ThrowIfBroken(bool isBroken)
     {
         if (isBroken)
         {

@@ -14,16 +14,16 @@ internal sealed class ClientSampler(ITimeProvider time)
 {
     public const int MaxSamples = 128;
 
-    private static readonly TimeSpan s_gap = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan s_sampleInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>How long to wait for the next query, or for a reply whose client may have gone elsewhere.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(10);
 
     private readonly TimeSpan _since = time.HighResMonotonicClock;
-    private readonly List<(ulong Session, long Sequence, TimeSpan Since)> _open = [];
+    private readonly List<(ulong Session, long Sequence, TimeSpan Since)> _pendingSamples = [];
     private readonly Queue<TimeSpan> _latencies = new();
-    private TimeSpan _askedAt;
-    private TimeSpan _nextAt;
+    private TimeSpan _lastReportAt;
+    private TimeSpan _nextSampleAt;
     private long _answered;
     private long _failed;
     private long _refused;
@@ -31,8 +31,8 @@ internal sealed class ClientSampler(ITimeProvider time)
 
     public ClientTraffic Report()
     {
-        _askedAt = time.HighResMonotonicClock;
-        _open.RemoveAll(open => _askedAt - open.Since > s_timeout);
+        _lastReportAt = time.HighResMonotonicClock;
+        _pendingSamples.RemoveAll(open => _lastReportAt - open.Since > s_timeout);
         return new ClientTraffic(_since, _answered, _refused, _timed, [.. _latencies]) { Failed = _failed };
     }
 
@@ -42,19 +42,19 @@ internal sealed class ClientSampler(ITimeProvider time)
     {
         var now = time.HighResMonotonicClock;
         var reader = new BatchReader(block);
-        if (now >= _nextAt && reader.NextBlock() && reader.NextCommand() && !reader.Body.IsEmpty)
+        if (now >= _nextSampleAt && reader.NextBlock() && reader.NextCommand() && !reader.Body.IsEmpty)
         {
-            _nextAt = now + s_gap;
-            if (_open.Count == MaxSamples)
+            _nextSampleAt = now + s_sampleInterval;
+            if (_pendingSamples.Count == MaxSamples)
             {
                 // The oldest samples are kept, because they show how long an outage lasted.
-                _open.RemoveAt(MaxSamples / 2);
+                _pendingSamples.RemoveAt(MaxSamples / 2);
             }
 
-            _open.Add((reader.Session, reader.Sequence, now));
+            _pendingSamples.Add((reader.Session, reader.Sequence, now));
         }
 
-        return now - _askedAt <= s_timeout;
+        return now - _lastReportAt <= s_timeout;
     }
 
     /// <summary>Records a reply that is being sent to a client.</summary>
@@ -68,7 +68,7 @@ internal sealed class ClientSampler(ITimeProvider time)
 
         _answered += replies.Count;
         var (lowest, highest) = (long.MaxValue, long.MinValue);
-        foreach (var open in _open)
+        foreach (var open in _pendingSamples)
         {
             if (open.Session == replies.Session)
             {
@@ -84,7 +84,7 @@ internal sealed class ClientSampler(ITimeProvider time)
                 _failed += hasFailed ? 1 : 0;
                 if (reader.Sequence >= lowest && reader.Sequence <= highest)
                 {
-                    End(replies.Session, reader.Sequence, hasFailed);
+                    CompleteSample(replies.Session, reader.Sequence, hasFailed);
                 }
             }
         }
@@ -94,7 +94,7 @@ internal sealed class ClientSampler(ITimeProvider time)
         }
     }
 
-    /// <summary>Two faults only tell a client to use per-object commands, or to enable revisions first.</summary>
+    /// <summary>Excludes two faults that only tell a client to use per-key commands or enable revisions.</summary>
     private static bool IsFailure(CommandStatus status, ReadOnlySpan<byte> body) =>
         status is CommandStatus.Refused or CommandStatus.Disputed
         || (status == CommandStatus.Invalid
@@ -102,13 +102,13 @@ internal sealed class ClientSampler(ITimeProvider time)
                 is not (StoreFault.NoOrder or StoreFault.NotBegun));
 
     /// <summary>Completes a sample. A command that arrived twice is timed from its first arrival.</summary>
-    private void End(ulong session, long sequence, bool hasFailed)
+    private void CompleteSample(ulong session, long sequence, bool hasFailed)
     {
-        var first = _open.FindIndex(IsIt);
+        var first = _pendingSamples.FindIndex(IsThisCommand);
         if (first < 0 || hasFailed)
         {
             // Failures are fast, so timing them would make an outage look like an improvement.
-            _open.RemoveAll(IsIt);
+            _pendingSamples.RemoveAll(IsThisCommand);
             return;
         }
 
@@ -117,10 +117,11 @@ internal sealed class ClientSampler(ITimeProvider time)
             _latencies.Dequeue();
         }
 
-        _latencies.Enqueue(time.HighResMonotonicClock - _open[first].Since);
+        _latencies.Enqueue(time.HighResMonotonicClock - _pendingSamples[first].Since);
         _timed++;
-        _open.RemoveAll(IsIt);
+        _pendingSamples.RemoveAll(IsThisCommand);
 
-        bool IsIt((ulong Session, long Sequence, TimeSpan Since) open) => open.Session == session && open.Sequence == sequence;
+        bool IsThisCommand((ulong Session, long Sequence, TimeSpan Since) open) =>
+            open.Session == session && open.Sequence == sequence;
     }
 }

@@ -19,7 +19,7 @@ internal sealed class ServedCommands(ReplicaId self)
     private readonly string _self = self.ToString();
     private readonly Dictionary<ulong, Dictionary<long, Served>> _sessions = [];
     private int _count;
-    private long _sweptAt = Stopwatch.GetTimestamp();
+    private long _expiredAt = Stopwatch.GetTimestamp();
 
     /// <summary>Records the trace contexts that are sent ahead of their commands.</summary>
     public void Expect(CommandTraces traces)
@@ -29,7 +29,7 @@ internal sealed class ServedCommands(ReplicaId self)
             return;
         }
 
-        Sweep();
+        ExpireUnanswered();
         foreach (var trace in traces.Commands)
         {
             if (Add(traces.Session, trace.Sequence) is { Method: null } served)
@@ -48,7 +48,7 @@ internal sealed class ServedCommands(ReplicaId self)
             return;
         }
 
-        Sweep();
+        ExpireUnanswered();
         for (var reader = new BatchReader(batch); reader.NextBlock();)
         {
             while (reader.NextCommand())
@@ -206,12 +206,12 @@ internal sealed class ServedCommands(ReplicaId self)
     private TagList Tags(Served served) =>
         new() { { "rpc.system.name", "paxi" }, { "rpc.method", served.Method }, { "paxi.replica", _self } };
 
-    private void Sweep()
+    private void ExpireUnanswered()
     {
-        if (Stopwatch.GetElapsedTime(_sweptAt) >= s_timeout)
+        if (Stopwatch.GetElapsedTime(_expiredAt) >= s_timeout)
         {
-            EndBefore(_sweptAt, "unanswered");
-            _sweptAt = Stopwatch.GetTimestamp();
+            EndBefore(_expiredAt, "unanswered");
+            _expiredAt = Stopwatch.GetTimestamp();
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
 
     private bool IsFull => bounded is not null && bounded.StateBytes >= bounded.MaxStateBytes;
 
-    private string Bound => string.Create(CultureInfo.InvariantCulture,
+    private string FullMessage => string.Create(CultureInfo.InvariantCulture,
         $"{FailureMarkers.MachineFull}, {bounded!.MaxStateBytes}; "
         + $"it takes only commands that do not grow it");
 
@@ -58,7 +58,7 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
 
         if (hasTotalOrder && IsFull && bounded!.MayGrow(body))
         {
-            throw new InvalidCommandException(Bound);
+            throw new InvalidCommandException(FullMessage);
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineMonitor?
         var isFull = IsFull;
         if (isFull || _wasFull)
         {
-            monitor.NoteFull(this, isFull ? Bound : null);
+            monitor.NoteFull(this, isFull ? FullMessage : null);
             _wasFull = isFull;
         }
     }

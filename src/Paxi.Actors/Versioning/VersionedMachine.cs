@@ -6,9 +6,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Versioning;
 
 /// <summary>
-/// Wraps a versioned state machine for the roles, and accepts commands with a <see cref="VersionStamp"/>. A command
-/// that is newer than its stamp was admitted by a replica that did not know it. It is always refused, as it is on that
-/// replica.
+/// Wraps a versioned state machine, so that replicas with different versions treat each command in the same way during
+/// a rolling upgrade. It checks and removes the <see cref="VersionStamp"/> of each command. A command that is newer
+/// than its stamp was admitted by a replica that did not know it. It is always refused, as it is on that replica.
 /// </summary>
 internal class VersionedMachine(IStateMachine machine, MachineMonitor monitor) : IStateMachine
 {

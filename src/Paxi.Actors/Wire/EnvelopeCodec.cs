@@ -5,8 +5,9 @@ namespace Paxi.Actors.Wire;
 /// <summary>
 /// Encodes an envelope, which carries messages to one peer, as <c>from u32, settings u32, epoch varint, { tag u8,
 /// length u32, body{length} }*</c>. Tag 0 marks a control ("cold") message, which Hyperion serializes. Unknown tags are
-/// skipped, so that a peer may have more message types, but a malformed body invalidates the whole envelope. The stamp
-/// (see DivergenceGuard.cs) is encoded like a message with <see cref="WireRegistry.StampTag"/>.
+/// skipped, so that a peer may have more message types, but a malformed body invalidates the whole envelope. The stamp,
+/// by which replicas detect diverged journals (see DivergenceGuard.cs), is encoded like a message with
+/// <see cref="WireRegistry.StampTag"/>.
 /// </summary>
 internal static class EnvelopeCodec
 {
@@ -50,8 +51,8 @@ internal static class EnvelopeCodec
         var from = reader.Replica();
         var settings = reader.UInt32();
         var epoch = reader.VarInt();
-        var messages = new IWireMessage[Count(reader)];
-        var taken = 0;
+        var messages = new IWireMessage[CountMessages(reader)];
+        var decoded = 0;
         var stamp = ReadOnlyMemory<byte>.Empty;
         while (!reader.End)
         {
@@ -59,11 +60,11 @@ internal static class EnvelopeCodec
             var body = reader.Raw((int)reader.UInt32());
             if (tag == ControlTag)
             {
-                messages[taken++] = ReadControl(body, registry);
+                messages[decoded++] = ReadControl(body, registry);
             }
             else if (registry.Find(tag) is { } entry)
             {
-                messages[taken++] = ReadHot(body, entry, from);
+                messages[decoded++] = ReadBinary(body, entry, from);
             }
             else if (tag == registry.StampTag)
             {
@@ -75,14 +76,14 @@ internal static class EnvelopeCodec
             }
         }
 
-        return new Envelope(from, settings, taken == messages.Length ? messages : messages[..taken])
+        return new Envelope(from, settings, decoded == messages.Length ? messages : messages[..decoded])
         {
             Epoch = epoch,
             Stamp = stamp,
         };
     }
 
-    private static IWireMessage ReadHot(ReadOnlyMemory<byte> bytes, WireRegistry.Entry entry, ReplicaId from)
+    private static IWireMessage ReadBinary(ReadOnlyMemory<byte> bytes, WireRegistry.Entry entry, ReplicaId from)
     {
         var body = new WireReader(bytes);
         var message = entry.Decode!(ref body, from);
@@ -98,7 +99,7 @@ internal static class EnvelopeCodec
     }
 
     /// <summary>Counts the messages by their lengths, so that no forged count can cause a large allocation.</summary>
-    private static int Count(WireReader reader)
+    private static int CountMessages(WireReader reader)
     {
         var count = 0;
         for (; !reader.End; count++)

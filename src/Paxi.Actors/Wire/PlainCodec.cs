@@ -10,15 +10,17 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Derives a binary form from a record's fields, in the order of their declaration. The bytes name no types, a type
-/// cannot contain itself, and <see cref="WireReader"/> checks every length, so malformed input can cause neither deep
-/// recursion nor a large allocation. Unlike Hyperion, it reads batches and byte strings without copying them.
+/// A codec that is built by reflection, so that a protocol's author writes no serialization code. It writes a record's
+/// fields in the order of their declaration. The bytes name no types, a type cannot contain itself, and
+/// <see cref="WireReader"/> checks every length, so malformed input can cause neither deep recursion nor a large
+/// allocation. Unlike Hyperion, it reads batches and byte strings without copying them.
 /// </summary>
 /// <param name="Write">Writes a value.</param>
 /// <param name="Read">Reads a value, or throws <see cref="WireFormatException"/>.</param>
 /// <param name="SizeOf">An upper bound for the bytes of a value.</param>
 internal sealed record PlainCodec(Action<object?, WireWriter> Write, PlainCodec.Reader Read, Func<object?, int> SizeOf)
 {
+    /// <summary>The longest varint of a 64-bit number.</summary>
     private const int MaxNumberBytes = 10;
 
     private static readonly ConcurrentDictionary<Type, PlainCodec> s_codecs = new();

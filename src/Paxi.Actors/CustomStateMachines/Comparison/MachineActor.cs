@@ -9,13 +9,13 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
-/// Sends the version of the custom state machine and its state hashes to the voters, and acts on mismatches as
-/// MachineVerdict.cs says. MachineMessages.cs describes the protocol. It also carries the learners' messages about
-/// refused commands (RefusalMessages.cs).
+/// Detects replicas whose custom state machines have diverged. It sends the version and the state hashes to the voters,
+/// and <see cref="MachineVerdict"/> decides what a mismatch means. MachineMessages.cs describes the protocol. It also
+/// carries the learners' messages about refused commands (RefusalMessages.cs).
 /// </summary>
 internal sealed class MachineActor : UntypedActor, IWithTimers
 {
-    private const string Causes =
+    private const string PossibleCauses =
         "The state machine is not deterministic, was changed without a new version, "
         + "or serializes equal states differently.";
 
@@ -74,7 +74,7 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
             case HeartbeatDue:
                 // A non-voter gets no heartbeats unless it asks for them.
                 SendHeartbeat(_peers, asks: _peers.Length == _context.Epoch.Members.Length);
-                Decide();
+                ApplyVerdict();
                 break;
             case MachineHeartbeat heartbeat:
                 OnHeartbeat(heartbeat);
@@ -130,20 +130,20 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         foreach (var point in found)
         {
             _log.Error("Replicas {0} and {1} differ in {2} after executing the same commands. {3}",
-                _context.Self, heartbeat.From, point, Causes);
+                _context.Self, heartbeat.From, point, PossibleCauses);
             _context.Observer.Differs(_context.Self, heartbeat.From, point.ToString());
         }
 
-        Decide();
+        ApplyVerdict();
     }
 
-    private void Decide()
+    private void ApplyVerdict()
     {
         var verdict = new MachineVerdict(
             _context.Self, _context.Epoch.Members, _monitor.Hashes.Mismatches(_peers), _monitor.IsPresent);
         _monitor.Objection = verdict.OpenDispute() is { } dispute
             ? $"may have diverged: the state machine differs from that of {dispute.Peer} in {dispute.Theirs.Point}, "
-                + $"and no majority confirms this replica. {Causes} Start the other voters, or correct the "
+                + $"and no majority confirms this replica. {PossibleCauses} Start the other voters, or correct the "
                 + "state machine"
             : null;
         if (verdict.OpposingMajority() is not var (point, voters))
@@ -160,7 +160,7 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
 
         Context.Parent.Tell(new JournalRefused(
             $"Replica {_context.Self} has diverged from a majority of the voters ({string.Join(", ", voters)}): "
-            + $"the state machine differs from theirs in {point}. {Causes} It stays stopped. Correct the state "
+            + $"the state machine differs from theirs in {point}. {PossibleCauses} It stays stopped. Correct the state "
             + "machine and raise its version, move the data directory aside, and replace the replica."));
     }
 
@@ -169,9 +169,9 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         var differing = _monitor.Hashes.Differing(_peers);
         return new RoleStatus(KernelRoles.Machine,
         [
-            new("version", Show(_monitor.Version)),
-            new("version_in_use", Show(_monitor.InUse)),
-            .. _peers.Select(peer => KeyValuePair.Create($"version.{peer}", Show(_monitor.VersionOf(peer)))),
+            new("version", Format(_monitor.Version)),
+            new("version_in_use", Format(_monitor.InUse)),
+            .. _peers.Select(peer => KeyValuePair.Create($"version.{peer}", Format(_monitor.VersionOf(peer)))),
             new("hashing", _monitor.CompareInterval == TimeSpan.Zero ? "off" : _monitor.Hashes.Obstacle ?? "on"),
             new("compared", _comparisons.ToString()),
             new(StatusKeys.Differs, differing.Count == 0 ? StatusValues.None
@@ -179,10 +179,10 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
             new(StatusKeys.RejectedCommand,
                 _monitor.Repairs.Values.Select(static log => log.Problem).Max(StringComparer.Ordinal)
                 ?? StatusValues.No),
-            new("repairs", Show(_monitor.Repairs.Values.Sum(static log => log.Count))),
+            new("repairs", Format(_monitor.Repairs.Values.Sum(static log => log.Count))),
         ]);
 
-        static string Show(int? version) => version?.ToString(CultureInfo.InvariantCulture) ?? "unknown";
+        static string Format(int? version) => version?.ToString(CultureInfo.InvariantCulture) ?? "unknown";
     }
 
     private sealed record HeartbeatDue : INoSerializationVerificationNeeded

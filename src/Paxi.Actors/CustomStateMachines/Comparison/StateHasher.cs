@@ -41,7 +41,7 @@ internal sealed class StateHasher : IDisposable
     private TimeSpan _notBefore;
     private long _position;
     private long _positionAtTick;
-    private long _hashed;
+    private long _lastHashedPosition;
 
     /// <summary>The distance between hashed positions; 0 in the first period, to keep startup fast.</summary>
     private long _stride;
@@ -91,11 +91,11 @@ internal sealed class StateHasher : IDisposable
     /// <param name="position">The last executed slot, or the number of executed instances.</param>
     public void Executed(long position)
     {
-        var before = _position;
+        var previous = _position;
         _position = position;
-        if (_stride > 0 && position / _stride != before / _stride)
+        if (_stride > 0 && position / _stride != previous / _stride)
         {
-            Begin();
+            BeginHash();
         }
     }
 
@@ -108,7 +108,7 @@ internal sealed class StateHasher : IDisposable
         }
         else if (message == _hashing)
         {
-            Try(Step);
+            TryRead(HashNextPart);
         }
 
         return message is PeriodEnded or Hashing;
@@ -135,7 +135,7 @@ internal sealed class StateHasher : IDisposable
         }
 
         Dispose();
-        (IsPaused, _hashed) = (true, 0);
+        (IsPaused, _lastHashedPosition) = (true, 0);
         _monitor.WithdrawHashes(_name);
     }
 
@@ -145,15 +145,15 @@ internal sealed class StateHasher : IDisposable
     {
         var progress = Math.Abs(_position - _positionAtTick);
         (_positionAtTick, _stride) = (_position, (long)BitOperations.RoundUpToPowerOf2((ulong)Math.Max(1, progress)));
-        if (progress == 0 && _position != _hashed)
+        if (progress == 0 && _position != _lastHashedPosition)
         {
-            Begin();
+            BeginHash();
         }
 
         _timers.StartSingleTimer(PeriodEnded.Instance, PeriodEnded.Instance, Period);
     }
 
-    private void Begin()
+    private void BeginHash()
     {
         if (IsPaused || _hashing is not null || _monitor.Now < _notBefore || _state.IsCaptured)
         {
@@ -170,7 +170,7 @@ internal sealed class StateHasher : IDisposable
         var point = new HashPoint(
             IsObject: false, _name, _position, _executed is null ? 0 : HashWriter.Of(_executed()) | 1);
         _hashing = new Hashing(point, _state.Machine is IPartedStateMachine ? long.MaxValue : MaxWholeBytes);
-        Try(hashing =>
+        TryRead(hashing =>
         {
             if (_state.Machine is IPartedStateMachine parted)
             {
@@ -181,12 +181,12 @@ internal sealed class StateHasher : IDisposable
             else
             {
                 _state.Machine.WriteSnapshot(hashing.Writer);
-                End(hashing);
+                CompleteHash(hashing);
             }
         });
     }
 
-    private void Step(Hashing hashing)
+    private void HashNextPart(Hashing hashing)
     {
         if (hashing.Parts!.Write(hashing.Writer, StepBytes))
         {
@@ -195,19 +195,20 @@ internal sealed class StateHasher : IDisposable
         }
         else
         {
-            End(hashing);
+            CompleteHash(hashing);
         }
     }
 
-    private void End(Hashing hashing)
+    private void CompleteHash(Hashing hashing)
     {
         _monitor.Hashes.Add(hashing.Point, hashing.Writer.End());
-        (_hashed, _state.KnownBytes, _monitor.Hashes.Obstacle) = (hashing.Point.Number, hashing.Writer.Length, null);
+        (_lastHashedPosition, _state.KnownBytes, _monitor.Hashes.Obstacle) =
+            (hashing.Point.Number, hashing.Writer.Length, null);
         Dispose();
     }
 
     /// <summary>Reading does not change the state, so the replica can continue after any exception.</summary>
-    private void Try(Action<Hashing> read)
+    private void TryRead(Action<Hashing> read)
     {
         try
         {

@@ -34,13 +34,13 @@ internal sealed class RefusalHistory(ulong id, long begin, ReplicaId? source)
     {
         if (_bytes > MaxBytes)
         {
-            var gone = 0;
-            for (; _bytes > MaxBytes * 3 / 4; gone++)
+            var removed = 0;
+            for (; _bytes > MaxBytes * 3 / 4; removed++)
             {
-                (Since, _bytes) = (_slots[gone].Slot, _bytes - SizeOf(_slots[gone]));
+                (Since, _bytes) = (_slots[removed].Slot, _bytes - SizeOf(_slots[removed]));
             }
 
-            _slots.RemoveRange(0, gone);
+            _slots.RemoveRange(0, removed);
             _source = null;
         }
 

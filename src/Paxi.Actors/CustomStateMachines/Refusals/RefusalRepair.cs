@@ -65,7 +65,7 @@ internal sealed class RefusalRepair(
     public void Start(StateHasher? hasher)
     {
         (_hasher, _repairs.Learner) = (hasher, host.Self);
-        Check();
+        UpdateVerdict();
     }
 
     public bool Handle(object message)
@@ -92,7 +92,7 @@ internal sealed class RefusalRepair(
                 return false;
         }
 
-        Check();
+        UpdateVerdict();
         ReplaceStateWhenDue();
         return true;
     }
@@ -103,12 +103,12 @@ internal sealed class RefusalRepair(
         {
             _refusals.Add(entry, refused, host.Now);
             refused.Clear();
-            Check();
+            UpdateVerdict();
         }
 
         if (_queries.Count > 0)
         {
-            _queries.Values.Where(query => query.Last <= learner.Executed).ToList().ForEach(Report);
+            _queries.Values.Where(query => query.Last <= learner.Executed).ToList().ForEach(SendReport);
         }
     }
 
@@ -176,13 +176,13 @@ internal sealed class RefusalRepair(
 
         DropHeld();
         (_refusals, _repairs.Problem) = (new UnconfirmedRefusals(_monitor, learner.Executed, source), null);
-        _queries.Values.ToList().ForEach(Report);
+        _queries.Values.ToList().ForEach(SendReport);
     }
 
     /// <summary>The next attempt may fail in the same way, so it waits as long as after a success.</summary>
     public void OnReplacementFailed(long bytes) => _repairs.Pause(bytes, wasRead: false, host.Now);
 
-    private void Check()
+    private void UpdateVerdict()
     {
         _refusals.Decide(context, host.Now, timeout);
         _refusals.Ask(context, host.Now, timeout);
@@ -260,11 +260,11 @@ internal sealed class RefusalRepair(
         }
         else
         {
-            Report(query);
+            SendReport(query);
         }
     }
 
-    private void Report(RefusalQuery query)
+    private void SendReport(RefusalQuery query)
     {
         _queries.Remove(query.From);
         Send(query.From, _refusals.History.Report(context.Self, query, learner.Executed, IsDiverged));

@@ -6,8 +6,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
-/// The slots in which this replica refused a command, until it knows what the voters did with that command. Each slot
-/// gets one of these verdicts, in the order of the slots:
+/// Decides whether this replica has diverged after its custom state machine refused a command. It tracks those slots
+/// until it knows what the voters did with the command. Each slot gets one of these verdicts, in the order of the
+/// slots:
 /// <list type="bullet">
 /// <item>At least half of the voters executed the command, so this replica has <see cref="Diverged"/>.</item>
 /// <item>A majority refused it, so the refusal stands. The other voters are awaited briefly, because the client must
@@ -35,9 +36,9 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     /// <summary>A silent voter is waited for this many timeouts before a state is fetched without its report.</summary>
     private const int MaxSilentTimeouts = 8;
 
-    private readonly Queue<OpenSlot> _open = new();
+    private readonly Queue<OpenSlot> _undecided = new();
 
-    /// <summary>The tail of <see cref="_open"/>, from the first slot that no majority has refused.</summary>
+    /// <summary>The tail of <see cref="_undecided"/>, from the first slot that no majority has refused.</summary>
     private readonly Queue<OpenSlot> _unconfirmed = new();
     private readonly Dictionary<ReplicaId, PeerState> _peers = [];
     private int _commands;
@@ -48,7 +49,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     public DisputedCommands Disputed { get; } = new();
 
     /// <summary>The first slot without a verdict, or the one that diverged. Later refusals are held.</summary>
-    public long FirstUndecided => Diverged?.Slot ?? (_open.TryPeek(out var open) ? open.Slot : long.MaxValue);
+    public long FirstUndecided => Diverged?.Slot ?? (_undecided.TryPeek(out var open) ? open.Slot : long.MaxValue);
 
     /// <summary>The first slot in which the state may be wrong. No result computed from there on may be sent.</summary>
     public long FirstUnconfirmed =>
@@ -83,7 +84,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         if (Diverged is null && _commands < MaxCommands)
         {
             var open = new OpenSlot(entry.Slot, commands, now);
-            _open.Enqueue(open);
+            _undecided.Enqueue(open);
             _unconfirmed.Enqueue(open);
             _commands += commands.Count;
         }
@@ -133,7 +134,8 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
 
         var theirs = report.Slots.ToDictionary(static one => one.Slot, static one => one.Bits);
         peerState.RefusedFirst ??= RefusedFirst(theirs, Math.Max(report.Since, History.Since), last);
-        foreach (var open in _open.SkipWhile(open => open.Slot <= report.After).TakeWhile(open => open.Slot <= last))
+        foreach (var open in _undecided.SkipWhile(open => open.Slot <= report.After)
+            .TakeWhile(open => open.Slot <= last))
         {
             if (open.Slot > report.Since)
             {
@@ -157,14 +159,14 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
     public void Decide(ReplicaContext context, TimeSpan now, TimeSpan timeout)
     {
         MayHaveDiverged = false;
-        while (_open.TryPeek(out var open) && TryUphold(open, context, now - open.At, timeout))
+        while (_undecided.TryPeek(out var open) && TryConfirmRefusal(open, context, now - open.At, timeout))
         {
-            _commands -= _open.Dequeue().Commands.Count;
+            _commands -= _undecided.Dequeue().Commands.Count;
         }
 
         if (Diverged is not null)
         {
-            _open.Clear();
+            _undecided.Clear();
             _unconfirmed.Clear();
         }
 
@@ -181,7 +183,7 @@ internal sealed class UnconfirmedRefusals(MachineMonitor monitor, long begin, Re
         > context.Members.Length;
 
     /// <summary>Applies the rules above. Returns false if the slot must wait, or this replica has diverged.</summary>
-    private bool TryUphold(OpenSlot open, ReplicaContext context, TimeSpan waited, TimeSpan timeout)
+    private bool TryConfirmRefusal(OpenSlot open, ReplicaContext context, TimeSpan waited, TimeSpan timeout)
     {
         var (voters, half) = (context.Members, (context.Members.Length + 1) / 2);
         var reported = open.Reports.Where(one => one.Value.Bits is not null && voters.Contains(one.Key)).ToList();

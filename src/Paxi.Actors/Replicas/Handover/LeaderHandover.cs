@@ -27,7 +27,7 @@ public sealed class LeaderHandover
     private readonly ILoggingAdapter _log;
 
     /// <summary>The actors that wait for <see cref="HandedOver"/>.</summary>
-    private readonly List<IActorRef> _stoppers = [];
+    private readonly List<IActorRef> _stopRequesters = [];
     private TransferState? _transfer;
     private bool _hasTriedBeforeStop;
     private TimeSpan _stopRequestedAt;
@@ -87,10 +87,10 @@ public sealed class LeaderHandover
     {
         if (_transfer is { } running)
         {
-            Continue(running);
+            ContinueTransfer(running);
         }
 
-        if (_transfer is null && _stoppers.Count > 0)
+        if (_transfer is null && _stopRequesters.Count > 0)
         {
             HandOverBeforeStop();
         }
@@ -100,7 +100,7 @@ public sealed class LeaderHandover
         }
 
         // The host may cancel all timers when its role changes.
-        if ((_transfer is not null || _stoppers.Count > 0) && !_host.Timers.IsTimerActive(TransferDue.Instance))
+        if ((_transfer is not null || _stopRequesters.Count > 0) && !_host.Timers.IsTimerActive(TransferDue.Instance))
         {
             var due = NextTimeout();
             var delay = TimeSpan.FromTicks(Math.Max((due - Now).Ticks, TimeSpan.TicksPerMillisecond));
@@ -146,14 +146,14 @@ public sealed class LeaderHandover
         }
         else
         {
-            Begin(target, requester);
+            BeginTransfer(target, requester);
         }
     }
 
     private void OnStop(IActorRef stopper)
     {
         (IsStopping, _stopRequestedAt) = (true, Now);
-        _stoppers.Add(stopper);
+        _stopRequesters.Add(stopper);
 
         // A probe of a target that does not answer must leave time to try the other voters.
         if (_transfer is { Phase: TransferPhase.Probing } transfer && transfer.Deadline > Now + s_stopStepTimeout)
@@ -170,7 +170,7 @@ public sealed class LeaderHandover
         {
             _hasTriedBeforeStop = true;
             _host.Timers.Cancel(TransferDue.Instance);
-            Begin(target: null, requester: null);
+            BeginTransfer(target: null, requester: null);
             return;
         }
 
@@ -180,8 +180,8 @@ public sealed class LeaderHandover
             return;
         }
 
-        _stoppers.ForEach(stopper => stopper.Tell(HandedOver.Instance, _actor.Self));
-        _stoppers.Clear();
+        _stopRequesters.ForEach(stopper => stopper.Tell(HandedOver.Instance, _actor.Self));
+        _stopRequesters.Clear();
     }
 
     private void FollowPreference()
@@ -198,7 +198,7 @@ public sealed class LeaderHandover
         {
             _log.Info("{0} transfers leadership to {1}, which is in a preferred zone.", _context.Self, voter);
             _preference.OnAttempt(now);
-            Begin(voter, requester: null);
+            BeginTransfer(voter, requester: null);
         }
         else
         {
@@ -206,7 +206,7 @@ public sealed class LeaderHandover
         }
     }
 
-    private void Begin(ReplicaId? target, IActorRef? requester)
+    private void BeginTransfer(ReplicaId? target, IActorRef? requester)
     {
         var now = Now;
         List<ReplicaId> candidates = target is { } voter
@@ -226,10 +226,10 @@ public sealed class LeaderHandover
         _probes.Send(HandoverStep.Probe, candidates, now);
     }
 
-    /// <summary>Among equally preferred zones, the leader's own keeps the clients' latency as it is.</summary>
+    /// <summary>Lower is better. Among equally preferred zones, the leader's own keeps latency the same.</summary>
     private int Rank(ReplicaId voter) => (2 * _options.RankOf(voter)) + (voter.Zone == _context.Self.Zone ? 0 : 1);
 
-    private void Continue(TransferState transfer)
+    private void ContinueTransfer(TransferState transfer)
     {
         var now = Now;
         var isResendDue = now >= transfer.ResendAt;
@@ -240,7 +240,7 @@ public sealed class LeaderHandover
         }
         else if (!IsLeader)
         {
-            End(transfer, TransferOutcome.NotLeader);
+            EndTransfer(transfer, TransferOutcome.NotLeader);
         }
         else if (transfer.Phase == TransferPhase.Draining || SelectSuccessor(transfer, isResendDue, now))
         {
@@ -260,7 +260,7 @@ public sealed class LeaderHandover
 
         if (now >= transfer.Deadline || transfer.Candidates.Count == 0)
         {
-            End(transfer, TransferOutcome.TargetUnavailable);
+            EndTransfer(transfer, TransferOutcome.TargetUnavailable);
         }
         else if (isResendDue)
         {
@@ -275,7 +275,7 @@ public sealed class LeaderHandover
         var successor = transfer.Successor!.Value;
         if (now >= transfer.Deadline)
         {
-            End(transfer, TransferOutcome.TargetUnavailable);
+            EndTransfer(transfer, TransferOutcome.TargetUnavailable);
             _host.OnResumed();
         }
         else if (_host.IsDrained(successor))
@@ -295,7 +295,7 @@ public sealed class LeaderHandover
         if (_host.Leader > transfer.Left)
         {
             var isWanted = transfer.Target is { } target ? Leader == target : !IsLeader;
-            End(transfer, isWanted ? TransferOutcome.Transferred : TransferOutcome.TimedOut);
+            EndTransfer(transfer, isWanted ? TransferOutcome.Transferred : TransferOutcome.TimedOut);
         }
         else if (now < transfer.Deadline)
         {
@@ -306,7 +306,7 @@ public sealed class LeaderHandover
         }
         else if (transfer.Phase == TransferPhase.Electing)
         {
-            End(transfer, TransferOutcome.TimedOut);
+            EndTransfer(transfer, TransferOutcome.TimedOut);
         }
         else
         {
@@ -327,7 +327,7 @@ public sealed class LeaderHandover
     private void AnnounceResignation(TransferState transfer) => _context.Links.Broadcast(
         new HandoverNote(_context.Self, HandoverStep.Resigned, transfer.Left, Successor: transfer.Successor!.Value));
 
-    private void End(TransferState transfer, TransferOutcome outcome)
+    private void EndTransfer(TransferState transfer, TransferOutcome outcome)
     {
         _transfer = null;
         _host.Timers.Cancel(TransferDue.Instance);
@@ -388,7 +388,7 @@ public sealed class LeaderHandover
     private void OnResigned(HandoverNote note)
     {
         // A note that arrives after the next election has begun must not start another one.
-        var isCalled = note.Successor == _context.Self && _host.Leader == note.Ballot;
+        var isSuccessor = note.Successor == _context.Self && _host.Leader == note.Ballot;
         Resigned = note.Ballot;
         _host.OnResigned(note.Ballot);
         if (IsPreferred(note.Successor, to: note.From))
@@ -396,11 +396,11 @@ public sealed class LeaderHandover
             _preference.OnAttempt(Now);
         }
 
-        if (isCalled && _host.CanTakeOver && !IsStopping)
+        if (isSuccessor && _host.CanTakeOver && !IsStopping)
         {
             _host.TakeOver();
         }
-        else if (isCalled)
+        else if (isSuccessor)
         {
             Decline(note);
         }

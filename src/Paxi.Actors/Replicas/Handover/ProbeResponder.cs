@@ -15,13 +15,13 @@ internal sealed class ProbeResponder(
     private readonly Dictionary<ReplicaId, TimeSpan> _pongAt = [];
 
     /// <summary>The voters whose ping waits for the journal.</summary>
-    private readonly HashSet<ReplicaId> _pinging = [];
+    private readonly HashSet<ReplicaId> _pendingPings = [];
     private TimeSpan? _transferProbedAt;
     private HandoverNote? _probe;
     private bool _awaitsLearner;
 
     /// <summary>A probe that has passed the local checks, and waits for a quorum.</summary>
-    private HandoverNote? _passed;
+    private HandoverNote? _checkedProbe;
 
     public void OnProbe(HandoverNote probe, TimeSpan now)
     {
@@ -54,7 +54,7 @@ internal sealed class ProbeResponder(
     /// <summary>The answer waits for the journal, as a promise would.</summary>
     public void OnPing(HandoverNote ping)
     {
-        if (_pinging.Add(ping.From))
+        if (_pendingPings.Add(ping.From))
         {
             context.Journal.Tell(new Persist([], ping), self);
         }
@@ -72,7 +72,7 @@ internal sealed class ProbeResponder(
         switch (message)
         {
             case Persisted { Token: HandoverNote { Step: HandoverStep.Ping } ping }:
-                _pinging.Remove(ping.From);
+                _pendingPings.Remove(ping.From);
                 context.Links.Send(ping.From, ping with { From = context.Self, Step = HandoverStep.Pong });
                 return true;
             case Persisted { Token: HandoverNote }:
@@ -81,7 +81,7 @@ internal sealed class ProbeResponder(
                 return true;
             case LearnedTo learned when _awaitsLearner && _probe is { } probe:
                 (_probe, _awaitsLearner) = (null, false);
-                _passed = learned.Slot >= probe.Slot ? probe : null;
+                _checkedProbe = learned.Slot >= probe.Slot ? probe : null;
                 AnswerIfReady(now);
                 return true;
             default:
@@ -93,10 +93,10 @@ internal sealed class ProbeResponder(
     {
         var reachable = _pongAt.Where(pong => now - pong.Value <= options.ElectionTimeout)
             .Select(static pong => pong.Key);
-        if (_passed is { } probe && host.CanTakeOver && host.Leader == probe.Ballot
+        if (_checkedProbe is { } probe && host.CanTakeOver && host.Leader == probe.Ballot
             && context.Quorums.HasBothQuorums([context.Self, probe.From, .. reachable]))
         {
-            _passed = null;
+            _checkedProbe = null;
             context.Links.Send(probe.From, probe with { From = context.Self, Step = HandoverStep.Ready });
         }
     }

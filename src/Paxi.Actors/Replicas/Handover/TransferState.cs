@@ -51,8 +51,8 @@ internal sealed class TransferState(List<ReplicaId> candidates, TimeSpan beganAt
 
     public void OnReady(ReplicaId voter, TimeSpan roundTrip)
     {
-        if (candidates.IndexOf(voter) is >= 0 and var place
-            && (Successor is not { } best || place < candidates.IndexOf(best)))
+        if (candidates.IndexOf(voter) is >= 0 and var rank
+            && (Successor is not { } best || rank < candidates.IndexOf(best)))
         {
             (Successor, RoundTrip) = (voter, roundTrip);
         }

@@ -7,8 +7,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// A learner's part in consistent backups (Backups/README.md). It does nothing while no backup runs.
-/// It passes to the next epoch together with the state machine.
+/// A learner's part in consistent backups, for protocols with a log for each key (Backups/README.md). A backup shows
+/// one instant, the cut. For each running backup, a recording preserves the state ("image") of each key before its
+/// first change after the cut. It does nothing while no backup runs. It passes to the next epoch together with the
+/// state machine.
 /// </summary>
 /// <param name="context">The context of the first learner that uses it.</param>
 /// <param name="rows">Returns the number of objects that have an executed slot.</param>
@@ -146,7 +148,7 @@ internal sealed class BackupRecorder(
 
         if (request.Step == BackupStep.Start)
         {
-            Start(request, query, now);
+            StartRecording(request, query, now);
         }
 
         if (!_recordings.TryGetValue(request.Id, out var recording) || recording.Failure is not null)
@@ -165,7 +167,7 @@ internal sealed class BackupRecorder(
             }
         }
 
-        Advance(recording, request, now);
+        AdvancePhase(recording, request, now);
 
         // A large answer would prolong the pause.
         var recordBytes = request.Step == BackupStep.Cut ? 0 : RecordBytes;
@@ -183,7 +185,7 @@ internal sealed class BackupRecorder(
         });
     }
 
-    private static void Advance(Recording recording, BackupRequest request, TimeSpan now)
+    private static void AdvancePhase(Recording recording, BackupRequest request, TimeSpan now)
     {
         switch (recording.Phase, request.Step)
         {
@@ -204,7 +206,7 @@ internal sealed class BackupRecorder(
 
     private static bool IsIdle(Recording recording, TimeSpan now) => now - recording.LastRequestAt > s_idleTimeout;
 
-    private void Start(BackupRequest request, KeysQuery query, TimeSpan now)
+    private void StartRecording(BackupRequest request, KeysQuery query, TimeSpan now)
     {
         // A repeated request starts anew, because the answer must have the epoch in which the recording began.
         _recordings.Remove(request.Id);

@@ -19,7 +19,7 @@ internal abstract class BatchSplitter(ReplicaContext context, IObjectStateMachin
     /// <summary>The read mode of the batch that is being split.</summary>
     protected ReadMode Mode { get; private set; }
 
-    /// <summary>Assigns each command to a part, and delivers the parts at the end of each block.</summary>
+    /// <summary>Assigns each command to a part, and delivers the parts after each session's block.</summary>
     public void Split(Batch batch, ReadMode mode = ReadMode.Log)
     {
         ArgumentNullException.ThrowIfNull(batch);

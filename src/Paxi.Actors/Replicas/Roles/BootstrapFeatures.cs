@@ -3,9 +3,10 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// The commands that a cluster may use from its first epoch, without asking its voters. A new journal's ID records what
-/// its replica supports, and a new cluster's ID records what all bootstrapping voters support. The features are thus
-/// decided atomically with the first epoch, and reach every later member.
+/// The feature level and state machine version that a new cluster may use from its first epoch, without asking its
+/// voters whether they support them. A new journal's ID records what its replica supports, and a new cluster's ID
+/// records what all bootstrapping voters support. The features are thus decided atomically with the first epoch, and
+/// reach every later member.
 /// <code>
 /// id := 1 (1 bit), level (3 bits), version (8 bits), random (52 bits)
 ///     | 0 (1 bit), random (63 bits)     no features

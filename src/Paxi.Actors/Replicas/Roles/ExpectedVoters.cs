@@ -6,11 +6,11 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 internal sealed class ExpectedVoters
 {
-    private volatile Check? _last;
+    private volatile CheckResult? _last;
 
-    public void Record(ReplicaId[] replicas, TimeSpan now) => _last = new Check(replicas, now);
+    public void Record(ReplicaId[] replicas, TimeSpan now) => _last = new CheckResult(replicas, now);
 
     public TimeSpan? Find(ReplicaId replica) => _last is { } last && last.Replicas.Contains(replica) ? last.At : null;
 
-    private sealed record Check(ReplicaId[] Replicas, TimeSpan At);
+    private sealed record CheckResult(ReplicaId[] Replicas, TimeSpan At);
 }

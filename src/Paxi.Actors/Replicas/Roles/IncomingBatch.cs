@@ -4,7 +4,8 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// The destination of the reply to a block: a client of this replica, or the gateway that forwarded the block.
+/// The destination of the reply to a block (one request's commands): a client of this replica, or the gateway that
+/// forwarded the block.
 /// </summary>
 internal readonly record struct Origin(IActorRef? Client, ReplicaId Gateway)
 {
@@ -36,23 +37,23 @@ internal sealed class IncomingBatch(Batch block, ulong session, long request, Re
 /// </summary>
 internal sealed class Origins(int generation = 65_536)
 {
-    private Dictionary<ulong, Origin> _young = [];
-    private Dictionary<ulong, Origin> _old = [];
+    private Dictionary<ulong, Origin> _newer = [];
+    private Dictionary<ulong, Origin> _older = [];
 
     public void Put(ulong session, Origin origin)
     {
-        if (_young.Count >= generation && !_young.ContainsKey(session))
+        if (_newer.Count >= generation && !_newer.ContainsKey(session))
         {
-            (_old, _young) = (_young, _old);
-            _young.Clear();
+            (_older, _newer) = (_newer, _older);
+            _newer.Clear();
         }
 
-        _young[session] = origin;
+        _newer[session] = origin;
     }
 
     public IEnumerable<KeyValuePair<ulong, Origin>> All =>
-        _young.Concat(_old.Where(origin => !_young.ContainsKey(origin.Key)));
+        _newer.Concat(_older.Where(origin => !_newer.ContainsKey(origin.Key)));
 
     public Origin? Find(ulong session) =>
-        _young.TryGetValue(session, out var origin) || _old.TryGetValue(session, out origin) ? origin : null;
+        _newer.TryGetValue(session, out var origin) || _older.TryGetValue(session, out origin) ? origin : null;
 }

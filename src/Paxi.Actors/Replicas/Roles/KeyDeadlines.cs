@@ -41,7 +41,7 @@ internal sealed class KeyDeadlines(double maxDrift)
     private readonly Dictionary<ExpiryQueue, SortedSet<Entry>> _queues = [];
     private KeyQuorums? _groups;
     private IActorRef? _gateway;
-    private long _numbers;
+    private long _lastEntryNumber;
 
     /// <summary>The approximate memory that the tables use.</summary>
     public long Bytes { get; private set; }
@@ -115,7 +115,7 @@ internal sealed class KeyDeadlines(double maxDrift)
             }
 
             var timeToLive = held?.TimeToLive ?? KeyLeases.TimeToLiveOf(record.Metadata.Lease);
-            var entry = new Entry(state, ++_numbers) { Due = now + (timeToLive * (1 + maxDrift)) + delay };
+            var entry = new Entry(state, ++_lastEntryNumber) { Due = now + (timeToLive * (1 + maxDrift)) + delay };
             gateway = known is null && IsEmpty ? _gateway : null;
             _entries.Add(key, entry);
             Enqueue(entry, isOwned: delay == TimeSpan.Zero);

@@ -38,13 +38,13 @@ internal sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
     /// <param name="command">A well-formed command that a gateway has admitted.</param>
     public byte[]? Stamp(ReadOnlySpan<byte> command)
     {
-        var carried = StoreBodies.VersionLimitOf(command);
-        var own = _monitor is { AllowsWriteLimits: true } ? _monitor.VersionBudget.ForNextWrite : default;
+        var carriedLimit = StoreBodies.VersionLimitOf(command);
+        var localLimit = _monitor is { AllowsWriteLimits: true } ? _monitor.VersionBudget.ForNextWrite : default;
 
         // A replica without a limit may not have learned of the operator's yet.
-        var limit = own.Count is null ? carried : own;
+        var limit = localLimit.Count is null ? carriedLimit : localLimit;
         var hasFloors = _creationFloors == default || IsStamped(command);
-        if ((hasFloors && limit == carried) || _machine.IsReadOnly(command))
+        if ((hasFloors && limit == carriedLimit) || _machine.IsReadOnly(command))
         {
             return null;
         }

@@ -6,10 +6,10 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Drops the excess versions of keys that nobody writes, for a protocol that promises
+/// Drops the excess old versions of keys that are no longer written, for a protocol that promises
 /// <see cref="ProtocolPromises.LimitsVersions"/>. It passes over all keys in small steps, and has the gateway propose a
 /// trim for those that this replica owns. The keys of a replica that is down wait for it unless the store is nearly
-/// full, because trimming them moves them.
+/// full, because a trim would transfer their ownership.
 /// </summary>
 /// <param name="context">The context of the role that executes commands.</param>
 /// <param name="lastSlot">Returns a key's last executed slot, and the replica that proposed it.</param>
@@ -64,7 +64,7 @@ internal sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long S
         var takesOver = budget.IsExceeded && monitor.IsNearlyFull && context.Quorums.IsPhase1Quorum(reached);
         ReplicaId[] proposers =
             [.. context.Members.Where(member => !takesOver || reached.Contains(context.Quorums.IndexOf(member)))];
-        var trims = Continue(pass, budget, _store, proposers);
+        var trims = CollectTrims(pass, budget, _store, proposers);
         if (pass.From is null)
         {
             monitor.TrimPass = new(budget.Limits) { DueAt = pass.HasFoundExcess ? now : now + CheckInterval };
@@ -83,7 +83,7 @@ internal sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long S
         ? owner
         : proposers.FirstOrDefault(member => member.Zone == owner.Zone, proposers[0]);
 
-    private List<TrimKey> Continue(TrimPass pass, VersionBudget budget, KeyValueStore store, ReplicaId[] proposers)
+    private List<TrimKey> CollectTrims(TrimPass pass, VersionBudget budget, KeyValueStore store, ReplicaId[] proposers)
     {
         // All voters trim at the same time, so each frees only its part of the excess in one step.
         var bytesToFree = budget.IsExceeded ? (budget.ExcessBytes / context.Members.Length) + 1 : 0;
@@ -114,7 +114,7 @@ internal sealed class KeyTrimmer(ReplicaContext context, Func<ObjectKey, (long S
     }
 }
 
-/// <summary>The progress of a <see cref="KeyTrimmer"/>. It outlives an epoch, because sweeps may end many.</summary>
+/// <summary>The progress of a <see cref="KeyTrimmer"/>. It outlives epochs, which can change often.</summary>
 internal sealed class TrimPass(KeyRetentionLimits limits)
 {
     public KeyRetentionLimits Limits => limits;

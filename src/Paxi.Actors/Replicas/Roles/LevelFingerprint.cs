@@ -3,10 +3,11 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Keeps the log from a replica that could not execute it. Each envelope has a fingerprint, which is a hash of the
-/// sender's settings. Once the voters have agreed on a feature level above <see cref="FeatureLevel.Revisions"/>, the
-/// difference is added to it. A replica accepts the levels that it supports. Any other level looks like different
-/// settings, so the replica ignores the envelope and neither executes nor votes.
+/// Prevents a replica of an older release from receiving commands that it cannot execute. Each envelope (a message
+/// between replicas) has a fingerprint, which is a hash of the sender's settings. Once the voters have agreed on a
+/// feature level above <see cref="FeatureLevel.Revisions"/>, the difference is added to it. A replica accepts the
+/// levels that it supports. Any other level looks like different settings, so the replica ignores the envelope and
+/// neither executes nor votes.
 /// </summary>
 internal static class LevelFingerprint
 {

@@ -15,11 +15,11 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
 {
     private readonly ChangeFeed? _feed = context.StoreMonitor?.Feed;
     private readonly KeyValueStore? _store = IWrappedMachine.StoreWithin(machine);
-    private readonly long _floor = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
+    private readonly long _settingFloor = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
     private readonly long _creationFloor = context.Epoch.Generation.RevisionFloor;
 
     /// <summary>For a key without a revision, the value is kept too, because nothing else reveals a change.</summary>
-    private readonly Dictionary<ObjectKey, (KeyMetadata Facts, byte[]? Uncounted, long Changes)> _before = [];
+    private readonly Dictionary<ObjectKey, (KeyMetadata Facts, byte[]? Uncounted, long Changes)> _statesBefore = [];
 
     /// <summary>The object of the last call of <see cref="Before"/>.</summary>
     private ObjectKey _changing;
@@ -62,14 +62,15 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
         if (IsWatched)
         {
             var metadata = _store!.RevisionOf(key);
-            var uncounted = metadata is { Mod: 0, Version: > 0 } ? _store.VersionsOf(key).Newest.ToArray() : null;
-            _before[key] = (metadata, uncounted, _store.ExecutedChanges);
+            var valueWithoutRevision =
+                metadata is { Mod: 0, Version: > 0 } ? _store.VersionsOf(key).Newest.ToArray() : null;
+            _statesBefore[key] = (metadata, valueWithoutRevision, _store.ExecutedChanges);
             _changing = key;
             _store.DroppingVersions = ReportSoFar;
         }
-        else if (_before.Count > 0)
+        else if (_statesBefore.Count > 0)
         {
-            _before.Clear();
+            _statesBefore.Clear();
         }
     }
 
@@ -77,17 +78,17 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
     public void After(ObjectKey key)
     {
         _store?.DroppingVersions = null;
-        if (_before.Count == 0 || !_before.Remove(key, out var known))
+        if (_statesBefore.Count == 0 || !_statesBefore.Remove(key, out var known))
         {
             return;
         }
 
-        var (before, uncounted, changes) = known;
+        var (before, valueWithoutRevision, changes) = known;
         var after = _store!.RevisionOf(key);
         if (after == default && before is { Mod: > 0, Version: > 0 })
         {
             // A released lock was erased. The floor of new keys leaves room for this revision.
-            Add(key, new KeyMetadata(0, before.Mod + 1, 0, 0), default);
+            Publish(key, new KeyMetadata(0, before.Mod + 1, 0, 0), default);
             return;
         }
 
@@ -104,26 +105,27 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
         var missed = after.Mod - Math.Max(before.Mod, first);
         if (missed > 1 && !versions.IsAbsent)
         {
-            AddMissed(key, before, after, first, wereExecuted: missed <= _store.ExecutedChanges - changes);
+            PublishMissed(key, before, after, first, wereExecuted: missed <= _store.ExecutedChanges - changes);
         }
 
         if (missed > 0
-            || (before.Mod == 0 && (before.Version != after.Version || !value.SequenceEqual(uncounted))))
+            || (before.Mod == 0 && (before.Version != after.Version || !value.SequenceEqual(valueWithoutRevision))))
         {
-            Add(key, after, value);
+            Publish(key, after, value);
         }
     }
 
     /// <summary>
-    /// The revision of the value that a key had when its revisions were enabled: 1 or the floor. A command carries the
-    /// floor of the replica that admitted it. An installed state carries none, so the local floors are considered too.
+    /// The revision of the value that a key had when its revisions were enabled: 1, or the floor (the lower bound of
+    /// revisions; see <see cref="KeyFloors"/>). A command carries the floor of the replica that admitted it. An
+    /// installed state carries none, so the local floors are considered too.
     /// </summary>
     private long FirstRevision(KeyMetadata metadata)
     {
-        var local = Math.Max(Reached(_floor), Reached(ClockFloor.OfExistingKeys(_creationFloor)));
-        return Math.Max(Reached(_store!.LastRevisionFloor), local);
+        var local = Math.Max(FloorIfReached(_settingFloor), FloorIfReached(ClockFloor.OfExistingKeys(_creationFloor)));
+        return Math.Max(FloorIfReached(_store!.LastRevisionFloor), local);
 
-        long Reached(long floor) => floor <= metadata.Mod ? Math.Max(floor, 1) : 1;
+        long FloorIfReached(long floor) => floor <= metadata.Mod ? Math.Max(floor, 1) : 1;
     }
 
     /// <summary>
@@ -131,12 +133,12 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
     /// prove nothing, because the key may have jumped to a floor that this replica does not know.
     /// </summary>
     /// <param name="wereExecuted">Whether this replica has executed a change for each missing revision.</param>
-    private void AddMissed(ObjectKey key, KeyMetadata before, KeyMetadata after, long first, bool wereExecuted)
+    private void PublishMissed(ObjectKey key, KeyMetadata before, KeyMetadata after, long first, bool wereExecuted)
     {
         var missed = after.Mod - Math.Max(before.Mod, first);
         if (before.Version > 0 && after.Create == (before.Mod == 0 ? first : before.Create))
         {
-            AddEarlier(key, after, missed <= after.Version - before.Version ? missed : 0);
+            PublishEarlierValues(key, after, missed <= after.Version - before.Version ? missed : 0);
             return;
         }
 
@@ -148,7 +150,7 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
 
         if (missed > after.Version && (before.Version > 0 || wereExecuted))
         {
-            Add(key, new KeyMetadata(0, after.Create - 1, 0, 0), default);
+            Publish(key, new KeyMetadata(0, after.Create - 1, 0, 0), default);
         }
         else if (missed > after.Version && before == default)
         {
@@ -158,12 +160,12 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
 
         var writes = Math.Min(missed, after.Version);
         var hasJumped = missed > after.Version && after.Mod - after.Create >= after.Version;
-        AddEarlier(key, after, hasJumped ? 0 : writes);
+        PublishEarlierValues(key, after, hasJumped ? 0 : writes);
     }
 
     /// <summary>Reports the retained earlier values of a key, because a slot may write it several times.</summary>
     /// <param name="writes">The number of writes at consecutive revisions, including the newest.</param>
-    private void AddEarlier(ObjectKey key, KeyMetadata newest, long writes)
+    private void PublishEarlierValues(ObjectKey key, KeyMetadata newest, long writes)
     {
         var writer = new WireWriter();
         _store!.VersionsOf(key).Write(writer.Buffer);
@@ -176,12 +178,12 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
 
         for (var age = values.Length - 1; age > 0; age--)
         {
-            Add(key, new KeyMetadata(newest.Create, newest.Mod - age, newest.Version - age, 0), values[age].Span);
+            Publish(key, new KeyMetadata(newest.Create, newest.Mod - age, newest.Version - age, 0), values[age].Span);
         }
     }
 
     /// <summary>Encodes the change as <see cref="StoreResultReader"/> reads it, without a previous state.</summary>
-    private void Add(ObjectKey key, KeyMetadata metadata, ReadOnlySpan<byte> value)
+    private void Publish(ObjectKey key, KeyMetadata metadata, ReadOnlySpan<byte> value)
     {
         var state = new KeyState(metadata, value);
         var change =

@@ -49,7 +49,7 @@ public sealed class ProtocolSettings
     public Config In(Config paxi)
     {
         ArgumentNullException.ThrowIfNull(paxi);
-        return Written(paxi) is { } written ? written.WithFallback(_defaults) : _defaults;
+        return ConfiguredSection(paxi) is { } written ? written.WithFallback(_defaults) : _defaults;
     }
 
     /// <summary>
@@ -69,7 +69,7 @@ public sealed class ProtocolSettings
     /// </exception>
     internal void Check(Config paxi)
     {
-        if (Written(paxi)?.Root.GetObject() is not { Items.Count: > 0 } written)
+        if (ConfiguredSection(paxi)?.Root.GetObject() is not { Items.Count: > 0 } written)
         {
             return;
         }
@@ -101,15 +101,15 @@ public sealed class ProtocolSettings
         var settings = In(paxi);
         foreach (var key in keys)
         {
-            var (value, standard) = (settings.GetString(key), _defaults.GetString(key));
-            if (value != standard)
+            var (value, defaultValue) = (settings.GetString(key), _defaults.GetString(key));
+            if (value != defaultValue)
             {
                 yield return new(PathOf(key), value.Replace(' ', '_'));
             }
         }
     }
 
-    private Config? Written(Config paxi)
+    private Config? ConfiguredSection(Config paxi)
     {
         var path = $"protocol.{Name}";
         return paxi.HasPath(path) && paxi.GetValue(path).IsObject() ? paxi.GetConfig(path) : null;

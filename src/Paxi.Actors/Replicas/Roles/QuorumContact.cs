@@ -4,9 +4,9 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Says whether keys can change without this replica hearing of it, so that watches and local reads are marked as
-/// stale. Every decision has a vote in every phase-1 quorum, so a replica that reaches one misses no decision for long.
-/// The links update it, and any thread may read it.
+/// Tracks the keys for which this replica reaches a quorum. Other keys can change without its knowledge, so watches and
+/// local reads of them are marked as stale. Every decision has a vote in every phase-1 quorum, so a replica that
+/// reaches one misses no decision for long. The links update it, and any thread may read it.
 /// </summary>
 internal sealed class QuorumContact
 {

@@ -4,8 +4,9 @@ using Akka.Event;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Wraps a request to the replica that its roles answer. Roles lose their mailboxes when an epoch ends, which with
-/// sweeps happens every few seconds. So the sender also gets <see cref="RolesRestarted"/> when the next roles run.
+/// Wraps a request to the replica that its roles answer. Roles lose their mailboxes when an epoch ends, which can
+/// happen every few seconds while deleted keys are being erased. So the sender also gets <see cref="RolesRestarted"/>
+/// when the next roles run.
 /// </summary>
 internal sealed record RolesRequest(object Request) : INoSerializationVerificationNeeded;
 

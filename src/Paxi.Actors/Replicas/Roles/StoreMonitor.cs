@@ -26,15 +26,15 @@ internal sealed record StoreSignal(string Name) : IAdmissionMessage, INoSerializ
 internal sealed class StoreMonitor
 {
     /// <summary>How long the first fallback replica waits for a key's owner before it expires the key.</summary>
-    private static readonly TimeSpan FirstDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FirstFallbackDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>Each further replica waits this much longer.</summary>
-    private static readonly TimeSpan DelayStep = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan FallbackDelayStep = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _gate = new();
     private KeyDeadlines? _deadlines;
     private IActorRef? _gateway;
-    private StoreNotification _ticked;
+    private StoreNotification _scheduleNotification;
     private bool _isSignalled;
     private long _revision;
     private long _oldVersionBytes;
@@ -122,8 +122,9 @@ internal sealed class StoreMonitor
         return states;
 
         // The owner's zone comes first, so that the key stays there if only the owner has failed.
-        TimeSpan DelayAfter(ReplicaId owner) => FirstDelay + (DelayStep * Members.Count(member => member != owner
-            && (member.Zone != owner.Zone, member).CompareTo((self.Zone != owner.Zone, self)) < 0));
+        TimeSpan DelayAfter(ReplicaId owner) =>
+            FirstFallbackDelay + (FallbackDelayStep * Members.Count(member => member != owner
+                && (member.Zone != owner.Zone, member).CompareTo((self.Zone != owner.Zone, self)) < 0));
     }
 
     /// <summary>
@@ -155,7 +156,7 @@ internal sealed class StoreMonitor
         lock (_gate)
         {
             (_gateway, _isSignalled) = (gateway, false);
-            return _ticked;
+            return _scheduleNotification;
         }
     }
 
@@ -190,7 +191,7 @@ internal sealed class StoreMonitor
             }
         }
 
-        if (!notification.Reschedules(_ticked))
+        if (!notification.Reschedules(_scheduleNotification))
         {
             return;
         }
@@ -198,7 +199,7 @@ internal sealed class StoreMonitor
         IActorRef? gateway;
         lock (_gate)
         {
-            (_ticked, gateway, _isSignalled) = (notification, _isSignalled ? null : _gateway, true);
+            (_scheduleNotification, gateway, _isSignalled) = (notification, _isSignalled ? null : _gateway, true);
         }
 
         gateway?.Tell(StoreSignal.Ticked, ActorRefs.NoSender);

@@ -7,8 +7,8 @@ namespace Paxi.Actors.Replicas;
 // versions of other keys too. That changes no revision, and works in a full store.
 
 /// <summary>
-/// One replica's view of the space for old versions, where each key has its own log. It decides only what the replica
-/// proposes, so replicas need not agree on it.
+/// Limits the memory that old versions of keys use, in protocols where each key has its own log. It decides only what
+/// this replica proposes, so replicas need not agree on it.
 /// </summary>
 /// <param name="UsedBytes">The size of the old versions.</param>
 /// <param name="QuotaShare">See <see cref="ShareOf"/>.</param>
@@ -17,7 +17,7 @@ internal readonly record struct VersionBudget(long UsedBytes, long QuotaShare, K
     /// <summary>Old versions may use at most 1/Share of the quota, with any protocol.</summary>
     public const int Share = 4;
 
-    /// <summary>A trim adds its session to the key, so it must drop this much to free any space.</summary>
+    /// <summary>A trim command adds its client session to the key, so it must drop this much to gain space.</summary>
     private const int MinTrimBytes = 32;
 
     /// <summary>Whether keys must be trimmed without waiting for their next writes.</summary>

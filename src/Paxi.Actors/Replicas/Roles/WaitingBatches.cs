@@ -3,9 +3,9 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Batches that wait for a slot, and are joined when they get one; bounded in commands, bytes and time. While the
-/// oldest batch is overdue, new ones are refused: their clients would time out before they are decided, and a leader
-/// that works only on abandoned requests never recovers.
+/// A proposer's queue of client batches that wait for a log slot. Several are joined into one entry. The queue is
+/// bounded in commands, bytes and time. While the oldest batch is overdue, new ones are refused: their clients would
+/// time out before they are decided, and a leader that works only on abandoned requests never recovers.
 /// </summary>
 internal sealed class WaitingBatches(int maxWaiting, TimeSpan maxWait, int maxCommands, long maxBytes)
 {

@@ -5,7 +5,9 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Wire;
 
-/// <content>Names the messages of every part of a replica, so it is in a folder above all of them.</content>
+/// <content>
+/// Registers the messages of every part of a replica. It depends on all of those parts, so it has its own folder.
+/// </content>
 public sealed partial class WireRegistry
 {
     /// <summary>Creates a registry with the message types of the shared roles and of the protocol.</summary>

@@ -25,10 +25,10 @@ internal static class ChangeReader
         var start = from > store.Revision
             ? changes.End
             : Math.Min(changes.Find(from) + read.FromIndex, changes.Find(from + 1));
-        var chosen = new List<long>();
-        var next = start == changes.End ? start : Choose(read, changes, start, chosen);
-        budget.WriteNumber(chosen.Count);
-        foreach (var number in chosen)
+        var selected = new List<long>();
+        var next = start == changes.End ? start : SelectPage(read, changes, start, selected);
+        budget.WriteNumber(selected.Count);
+        foreach (var number in selected)
         {
             var hasPrevious = read.WantsPrevious && !store.History.HasCompactedBefore(changes.RevisionOf(number));
             changes[number].Write(budget.Result, hasPrevious);
@@ -44,15 +44,15 @@ internal static class ChangeReader
     }
 
     /// <summary>Selects the changes of one page, and returns the number of the first change after it.</summary>
-    private static long Choose(ReadChanges read, ChangeLog changes, long start, List<long> chosen)
+    private static long SelectPage(ReadChanges read, ChangeLog changes, long start, List<long> selected)
     {
         var ranges = new RangeSet(read.Ranges);
-        var (bytes, revisionStart, chosenBefore) = (0L, start, 0);
+        var (bytes, revisionStart, selectedBeforeRevision) = (0L, start, 0);
         for (var number = start; number < changes.End; number++)
         {
             if (changes.RevisionOf(number) != changes.RevisionOf(revisionStart))
             {
-                (revisionStart, chosenBefore) = (number, chosen.Count);
+                (revisionStart, selectedBeforeRevision) = (number, selected.Count);
                 if (number - start >= StoreLimits.VisitedChanges)
                 {
                     return number;
@@ -66,19 +66,19 @@ internal static class ChangeReader
             }
 
             bytes += change.Size(read.WantsPrevious) + 1;
-            if (bytes > StoreLimits.PageBytes && chosen.Count > 0)
+            if (bytes > StoreLimits.PageBytes && selected.Count > 0)
             {
                 // A revision is split only if it does not fit in a page by itself.
-                if (chosenBefore == 0)
+                if (selectedBeforeRevision == 0)
                 {
                     return number;
                 }
 
-                chosen.RemoveRange(chosenBefore, chosen.Count - chosenBefore);
+                selected.RemoveRange(selectedBeforeRevision, selected.Count - selectedBeforeRevision);
                 return revisionStart;
             }
 
-            chosen.Add(number);
+            selected.Add(number);
         }
 
         return changes.End;

@@ -5,7 +5,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Evaluates and validates a transaction before any of its operations is executed.</summary>
+/// <summary>Evaluates a transaction's conditions and checks for duplicate writes, before it is executed.</summary>
 internal static class Conditions
 {
     /// <summary>The value of a numeric field, or 0 for any other field.</summary>
@@ -49,7 +49,7 @@ internal static class Conditions
         // Sessions store the error, so a transaction within the basic limit must name the same key in every replay.
         if (CountOperations(conditional.Then) + CountOperations(conditional.Else) <= StoreLimits.Parts)
         {
-            Collect(conditional, store, []);
+            CollectAndCheckWrites(conditional, store, []);
         }
         else if (SortedWrites.FindDuplicate(conditional) is { } key)
         {
@@ -71,7 +71,7 @@ internal static class Conditions
     private static InvalidCommandException Duplicate(ReadOnlySpan<byte> key, MvccStore store) =>
         store.Refusal(StoreFault.DuplicateKey, $"a transaction would write the key {Shown(key)} twice");
 
-    private static void Collect(StoreOperation operation, MvccStore store, List<Write> writes)
+    private static void CollectAndCheckWrites(StoreOperation operation, MvccStore store, List<Write> writes)
     {
         switch (operation)
         {
@@ -83,23 +83,23 @@ internal static class Conditions
                 writes.Add(new Write(delete.Range, IsPut: false, Hash: 0));
                 break;
             case Conditional conditional:
-                Collect(conditional.Then, store, writes);
-                Collect(conditional.Else, store, writes);
+                CollectAndCheckWrites(conditional.Then, store, writes);
+                CollectAndCheckWrites(conditional.Else, store, writes);
                 break;
         }
     }
 
-    private static void Collect(IReadOnlyList<StoreOperation> branch, MvccStore store, List<Write> writes)
+    private static void CollectAndCheckWrites(IReadOnlyList<StoreOperation> branch, MvccStore store, List<Write> writes)
     {
         var first = writes.Count;
         foreach (var operation in branch)
         {
-            var own = writes.Count;
-            Collect(operation, store, writes);
+            var ownStart = writes.Count;
+            CollectAndCheckWrites(operation, store, writes);
             var all = CollectionsMarshal.AsSpan(writes);
-            foreach (ref var later in all[own..])
+            foreach (ref var later in all[ownStart..])
             {
-                CheckOverlap(later, all[first..own], store);
+                CheckOverlap(later, all[first..ownStart], store);
             }
         }
     }

@@ -3,9 +3,10 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Finds the oldest or newest key of a range without visiting the range, which is what each waiter of a lock asks for.
-/// An index is built by the first such scan, and later scans update it from the change log, so writes pay nothing.
-/// The indexes are a cache: they are not in snapshots, and they change no result.
+/// Indexes key ranges by create revision. That finds the oldest or newest key of a range without visiting the range,
+/// which is what each waiter of a lock asks for. An index is built by the first such scan, and later scans update it
+/// from the change log, so writes pay nothing. The indexes are a cache: they are not in snapshots, and they change no
+/// result.
 /// </summary>
 internal sealed class CreationIndexes(MvccStore store)
 {
@@ -41,7 +42,8 @@ internal sealed class CreationIndexes(MvccStore store)
     {
         (first, hasMore) = (null, false);
         if (scan is not { SortBy: EntryField.CreateRevision, Limit: 1, MinModRevision: 0, MaxModRevision: 0 }
-            || count < MinKeys || store.Revision == 0 || Updated(scan.Range, count) is not { HasTies: false } index)
+            || count < MinKeys || store.Revision == 0
+            || UpToDateIndex(scan.Range, count) is not { HasSharedRevision: false } index)
         {
             return false;
         }
@@ -56,7 +58,7 @@ internal sealed class CreationIndexes(MvccStore store)
         return true;
     }
 
-    private Index Updated(KeyRange range, long count)
+    private Index UpToDateIndex(KeyRange range, long count)
     {
         var changes = store.History.Changes;
         if (_indexes.Remove(range, out var index))
@@ -68,7 +70,7 @@ internal sealed class CreationIndexes(MvccStore store)
         {
             index = Build(range, count);
         }
-        else if (!index.HasTies)
+        else if (!index.HasSharedRevision)
         {
             Apply(changes, range, index);
         }
@@ -99,12 +101,12 @@ internal sealed class CreationIndexes(MvccStore store)
             keys[found.StateIn(store).Metadata.Create] = found.Number;
         }
 
-        return new Index(keys) { NextChange = store.History.Changes.End, HasTies = keys.Count < count };
+        return new Index(keys) { NextChange = store.History.Changes.End, HasSharedRevision = keys.Count < count };
     }
 
     private void Apply(ChangeLog changes, KeyRange range, Index index)
     {
-        for (; !index.HasTies && index.NextChange < changes.End; index.NextChange++)
+        for (; !index.HasSharedRevision && index.NextChange < changes.End; index.NextChange++)
         {
             Work++;
             var growth = changes.GrowthBy(index.NextChange);
@@ -123,7 +125,7 @@ internal sealed class CreationIndexes(MvccStore store)
             {
                 // If the key was deleted since, its number is wrong, but a later change removes the entry.
                 index.Keys[change.Revision] = store.Keys.Find(change.Key, out _);
-                index.HasTies = !index.Revisions.Add(change.Revision);
+                index.HasSharedRevision = !index.Revisions.Add(change.Revision);
             }
         }
     }
@@ -142,6 +144,6 @@ internal sealed class CreationIndexes(MvccStore store)
         /// Two keys were created in one revision, which does not happen in the queue of a lock. Their order depends
         /// on their names, so the range is sorted until the index is rebuilt.
         /// </summary>
-        public bool HasTies { get; set; }
+        public bool HasSharedRevision { get; set; }
     }
 }

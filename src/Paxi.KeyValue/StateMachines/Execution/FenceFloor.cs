@@ -3,9 +3,9 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Keeps fencing tokens above those of erased and lost locks. A client chooses its token above that of the record that
-/// it replaces, so the store gives an absent lock a released record first. The client's condition then fails, and it
-/// tries again as it does after any other holder.
+/// Keeps new fencing tokens above those of erased and lost locks, whose upper bound is the "floor". A client chooses
+/// its token above that of the record that it replaces, so the store gives an absent lock a released record first. The
+/// client's condition then fails, and it tries again as it does after any other holder.
 /// </summary>
 internal static class FenceFloor
 {

@@ -4,7 +4,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>The counterpart of <see cref="MaintenanceExecutor"/> where each key has its own log.</summary>
+/// <summary>
+/// Executes the commands that limit and drop old versions, in protocols where each key has its own log. With a single
+/// log, <see cref="MaintenanceExecutor"/> does that.
+/// </summary>
 /// <param name="configuredVersions">The setting <c>store.max-versions</c>.</param>
 internal sealed class KeyRetentionExecutor(int configuredVersions)
 {

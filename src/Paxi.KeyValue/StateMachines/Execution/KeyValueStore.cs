@@ -251,7 +251,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
             ExecuteMvcc(code, command, result);
         }
 
-        // Snapshots then record the level, so that a replica without that level refuses them by their form.
+        // Snapshots then record the level, so that a replica without that level rejects their format.
         var level = StoreCommandTable.Of(limits.Wrapper).Level;
         if (Retention.Level < level && !StoreBodies.IsReadOnly(command))
         {
@@ -284,7 +284,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
                 WriteNewest(result, in before);
                 break;
             case KeyValueOperation.Set:
-                var versionLimit = VersionsAfter(in command, in before);
+                var versionLimit = RequireVersionLimit(in command, in before);
                 WriteNewest(result, in before);
                 Put(in command, number, versionLimit);
                 break;
@@ -320,7 +320,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
         var matches = command.ExpectsValue
             ? !before.IsAbsent && command.Expected.SequenceEqual(before.Newest)
             : before.IsAbsent;
-        var versionLimit = matches ? VersionsAfter(in command, in before) : 0;
+        var versionLimit = matches ? RequireVersionLimit(in command, in before) : 0;
         result.WriteByte(matches ? (byte)1 : (byte)0);
         WriteNewest(result, in before);
         if (matches)
@@ -349,7 +349,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     }
 
     /// <exception cref="InvalidCommandException">There is no room.</exception>
-    private int VersionsAfter(in KeyValueReader command, in Versions before) =>
+    private int RequireVersionLimit(in KeyValueReader command, in Versions before) =>
         VersionsWithRoom(command.Key.Length, command.Value.Length, in before) is > 0 and var limit
             ? limit
             : throw new InvalidCommandException(KeyValueLimits.Content(_maxContentBytes));
@@ -369,7 +369,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
             {
                 if (_mvcc is null && !IsRead(reader.Operation))
                 {
-                    Remember(reader.Key);
+                    SaveForUndo(reader.Key);
                 }
 
                 ExecuteSingle(in reader, _results);
@@ -390,7 +390,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
         result.Write(_results.WrittenSpan);
     }
 
-    private void Remember(ReadOnlySpan<byte> key)
+    private void SaveForUndo(ReadOnlySpan<byte> key)
     {
         _keys.Find(key, out var before);
         _undo.Add((key.ToArray(), before.Packed.ToArray(), before.Ring?.Copy()));

@@ -3,7 +3,8 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Executes the lease commands. The countdown of a lease starts at a tick after its grant or renewal, because that tick
+/// Executes the lease commands. Time advances only by ticks, which are commands in the log, so that all replicas expire
+/// a lease at the same point. The countdown of a lease starts at a tick after its grant or renewal, because that tick
 /// may account for time that passed earlier.
 /// </summary>
 internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
@@ -28,7 +29,7 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
     /// <exception cref="InvalidCommandException">The lease has expired, is denied, or has too many keys.</exception>
     public void CheckRoom(long id, bool hasItAlready)
     {
-        var number = Existing(id);
+        var number = RequireLease(id);
         if (_leases.IsDue(_leases[number]))
         {
             throw NoSuchLease(id);
@@ -56,7 +57,7 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         var timeToLive = Math.Max(grant.TimeToLive.Ticks, StoreLimits.MinTimeToLive.Ticks);
         var lease = new Lease(grant.Id == 0 ? _leases.NextId() : grant.Id, timeToLive, 0);
         _leases.Add(lease);
-        Write(lease, []);
+        WriteLease(lease, []);
     }
 
     public void Renew(RenewLeases renew)
@@ -64,21 +65,21 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         foreach (var id in renew.Ids)
         {
             var number = _leases.Find(id);
-            var lives = number >= 0 && !_leases.IsDue(_leases[number]) && IsInScope(number);
-            budget.WriteNumber(lives ? _leases[number].TimeToLive : 0);
-            if (lives)
+            var isAlive = number >= 0 && !_leases.IsDue(_leases[number]) && IsInScope(number);
+            budget.WriteNumber(isAlive ? _leases[number].TimeToLive : 0);
+            if (isAlive)
             {
                 _leases.SetDeadline(number, 0);
             }
         }
     }
 
-    public void Revoke(RevokeLease revoke) => End(Existing(revoke.Id));
+    public void Revoke(RevokeLease revoke) => RemoveWithKeys(RequireLease(revoke.Id));
 
     public void Get(GetLease get)
     {
-        var number = Existing(get.Id);
-        Write(_leases[number], get.WantsKeys ? SortedKeys(number) : []);
+        var number = RequireLease(get.Id);
+        WriteLease(_leases[number], get.WantsKeys ? SortedKeys(number) : []);
     }
 
     public void List(ListLeases list)
@@ -96,12 +97,12 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
 
     public void Tick(Tick tick)
     {
-        var counts = tick.After == _leases.LastTick;
-        if (counts)
+        var isNextTick = tick.After == _leases.LastTick;
+        if (isNextTick)
         {
             _leases.LastTick++;
             _leases.Clock += Math.Min(tick.Elapsed.Ticks, StoreLimits.MaxTickCredit.Ticks);
-            EndDue();
+            RemoveExpired();
             var start = _leases.Clock + Math.Min(tick.Allowance.Ticks, StoreLimits.MaxTickCredit.Ticks);
             for (var started = 0;
                 started < StoreLimits.StartsPerTick && _leases.FirstWaiting is >= 0 and var number;
@@ -112,11 +113,11 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         }
 
         var hasWork = _leases.FirstWaiting >= 0 || _leases.FirstDue >= 0;
-        IsBehind = counts ? hasWork : IsBehind;
+        IsBehind = isNextTick ? hasWork : IsBehind;
         budget.WriteNumber(_leases.LastTick);
         budget.WriteNumber(_leases.Count);
         budget.Result.Bool(hasWork);
-        budget.Result.Bool(counts);
+        budget.Result.Bool(isNextTick);
     }
 
     /// <summary>
@@ -132,15 +133,15 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
             _leases.SetDeadline(number, _leases.Clock);
         }
 
-        EndDue();
+        RemoveExpired();
     }
 
-    private void EndDue()
+    private void RemoveExpired()
     {
         var (keys, bytes) = (store.Keys.Count, store.Keys.Bytes);
         for (var ended = 0; ended < StoreLimits.EndsPerTick && _leases.FirstDue is >= 0 and var number; ended++)
         {
-            End(number);
+            RemoveWithKeys(number);
             if (keys - store.Keys.Count >= StoreLimits.KeysPerTick
                 || bytes - store.Keys.Bytes >= StoreLimits.BytesPerTick)
             {
@@ -149,7 +150,7 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         }
     }
 
-    private void End(int number)
+    private void RemoveWithKeys(int number)
     {
         store.Delete(SortedKeys(number));
         _leases.Remove(number);
@@ -163,7 +164,7 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         return keys;
     }
 
-    private void Write(in Lease lease, int[] keys)
+    private void WriteLease(in Lease lease, int[] keys)
     {
         budget.WriteNumber(lease.Id);
         budget.WriteNumber(lease.TimeToLive);
@@ -180,7 +181,7 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         }
     }
 
-    private int Existing(long id) => _leases.Find(id) switch
+    private int RequireLease(long id) => _leases.Find(id) switch
     {
         < 0 => throw NoSuchLease(id),
         var number when IsInScope(number) => number,

@@ -3,10 +3,10 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Executes a <see cref="Scan"/>.</summary>
+/// <summary>Executes a <see cref="Scan"/>: reads one page of a key range, at any retained revision.</summary>
 internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
 {
-    private const int RememberedCounts = 256;
+    private const int MaxCachedCounts = 256;
 
     /// <summary>
     /// Caches how many keys remain after each page that was read, because counting at a past revision reads all later
@@ -31,6 +31,8 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         _hasBinaryKey = false;
         var hasMore = !scan.CountOnly && count > 0
             && (scan.SortBy == EntryField.Key ? WriteByKey(scan, revision, count) : WriteSorted(scan, revision, count));
+
+        // The list of entries ends with 0, and a byte of flags follows.
         budget.Result.Bool(false);
         budget.Result.Byte((byte)((hasMore ? 1 : 0) | (_hasBinaryKey ? 2 : 0)));
     }
@@ -38,7 +40,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     /// <summary>Drops what was derived from the keys, after a rollback or a restore.</summary>
     public void ClearIndexes() => _indexes.Clear();
 
-    private static bool Passes(Scan scan, in KeyMetadata metadata) =>
+    private static bool PassesFilters(Scan scan, in KeyMetadata metadata) =>
         IsWithin(metadata.Mod, scan.MinModRevision, scan.MaxModRevision)
         && IsWithin(metadata.Create, scan.MinCreateRevision, scan.MaxCreateRevision);
 
@@ -96,23 +98,23 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     /// <summary>Writes a page in key order, and returns whether more entries remain.</summary>
     private bool WriteByKey(Scan scan, long revision, long count)
     {
-        var (written, passed, last) = (0L, 0L, default(Found));
+        var (written, skipped, last) = (0L, 0L, default(Found));
         for (var walk = new RangeWalk(store, scan.Range, revision, scan.Descending); walk.TryNext(out var found);)
         {
             var state = found.StateIn(store);
-            if (!Passes(scan, state.Metadata))
+            if (!PassesFilters(scan, state.Metadata))
             {
                 budget.Visit(1);
-                passed++;
+                skipped++;
             }
             else if (TryWrite(scan, found, state, written))
             {
-                (count, passed, last) = (count - passed - 1, 0, found);
+                (count, skipped, last) = (count - skipped - 1, 0, found);
                 written++;
             }
             else
             {
-                Remember(scan, revision, last.KeyIn(store), count);
+                CacheRemainingCount(scan, revision, last.KeyIn(store), count);
                 return true;
             }
         }
@@ -134,7 +136,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         for (var walk = new RangeWalk(store, scan.Range, revision); walk.TryNext(out var found);)
         {
             var metadata = found.StateIn(store).Metadata;
-            if (Passes(scan, metadata))
+            if (PassesFilters(scan, metadata))
             {
                 candidates.Add((found, new Rank(Conditions.NumberOf(metadata, scan.SortBy), candidates.Count)));
             }
@@ -187,14 +189,14 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         return true;
     }
 
-    private void Remember(Scan scan, long revision, ReadOnlySpan<byte> last, long left)
+    private void CacheRemainingCount(Scan scan, long revision, ReadOnlySpan<byte> last, long left)
     {
         if (revision == RangeWalk.Now && store.IsWritten)
         {
             return;
         }
 
-        if (_counts.Count == RememberedCounts)
+        if (_counts.Count == MaxCachedCounts)
         {
             _counts.Clear();
         }

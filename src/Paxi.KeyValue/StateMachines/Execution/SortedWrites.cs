@@ -57,18 +57,18 @@ internal sealed class SortedWrites
         _puts.Sort(static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
 
         // For each put, the next one that belongs to another operation.
-        var others = new int[_puts.Count];
-        for (var at = others.Length - 1; at >= 0; at--)
+        var nextOfOtherOperation = new int[_puts.Count];
+        for (var at = nextOfOtherOperation.Length - 1; at >= 0; at--)
         {
-            var continues = at + 1 < others.Length && _puts[at + 1].Operation == _puts[at].Operation;
-            others[at] = continues ? others[at + 1] : at + 1;
+            var continues = at + 1 < nextOfOtherOperation.Length && _puts[at + 1].Operation == _puts[at].Operation;
+            nextOfOtherOperation[at] = continues ? nextOfOtherOperation[at + 1] : at + 1;
         }
 
         foreach (var (range, operation) in _writes)
         {
-            var at = FirstFrom(range.Start.Span);
-            at = at < others.Length && _puts[at].Operation == operation ? others[at] : at;
-            if (at < others.Length && range.Contains(_puts[at].Key))
+            var at = FirstPutAtOrAfter(range.Start.Span);
+            at = at < nextOfOtherOperation.Length && _puts[at].Operation == operation ? nextOfOtherOperation[at] : at;
+            if (at < nextOfOtherOperation.Length && range.Contains(_puts[at].Key))
             {
                 return _puts[at].Key;
             }
@@ -77,7 +77,7 @@ internal sealed class SortedWrites
         return null;
     }
 
-    private int FirstFrom(ReadOnlySpan<byte> start)
+    private int FirstPutAtOrAfter(ReadOnlySpan<byte> start)
     {
         var (low, high) = (0, _puts.Count);
         while (low < high)

@@ -249,7 +249,7 @@ internal sealed class StoreExecutor
         }
         else
         {
-            throw TooMany(delete.Range, count);
+            throw TooManyKeysToDelete(delete.Range, count);
         }
 
         _budget.WriteNumber(count);
@@ -267,7 +267,7 @@ internal sealed class StoreExecutor
         _store.Delete(CollectionsMarshal.AsSpan(_deleted));
     }
 
-    private InvalidCommandException TooMany(KeyRange range, int count)
+    private InvalidCommandException TooManyKeysToDelete(KeyRange range, int count)
     {
         var walk = new RangeWalk(_store, range, RangeWalk.Now);
         var found = default(Found);

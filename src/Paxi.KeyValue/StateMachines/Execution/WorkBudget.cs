@@ -3,7 +3,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Writes the current command's result, and limits its size and the number of visited keys.</summary>
+/// <summary>Writes a command's result, and limits its size and the keys visited, so that it ends quickly.</summary>
 internal sealed class WorkBudget(MvccStore store)
 {
     private long _visited;

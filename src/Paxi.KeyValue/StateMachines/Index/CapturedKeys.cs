@@ -33,14 +33,14 @@ internal sealed class CapturedKeys : ISnapshotParts
 
     /// <summary>Keys with this number or a higher one were added after the snapshot.</summary>
     private int _end;
-    private int _left;
-    private byte[] _last = [];
+    private int _keysLeft;
+    private byte[] _lastWrittenKey = [];
     private bool _hasStarted;
 
     public CapturedKeys(KeyTable table, KeyOrder.Cursor order, Segments<KeySlot>? slots, Action release)
     {
         (_table, _order, _slots, _release) = (table, order, slots, release);
-        (_left, _end) = (table.Count, table.End);
+        (_keysLeft, _end) = (table.Count, table.End);
         _saved = new uint[(_end >> PageBits) + 1];
     }
 
@@ -49,7 +49,7 @@ internal sealed class CapturedKeys : ISnapshotParts
     {
         // The number may have been reused by a newer key after the original was saved or written out. Saving is then
         // useless but harmless.
-        if (number >= _end || _table.KeyOf(number).SequenceCompareTo(_last) <= 0)
+        if (number >= _end || _table.KeyOf(number).SequenceCompareTo(_lastWrittenKey) <= 0)
         {
             return;
         }
@@ -81,11 +81,11 @@ internal sealed class CapturedKeys : ISnapshotParts
         if (!_hasStarted)
         {
             _hasStarted = true;
-            part.WriteVarUInt((ulong)_left);
+            part.WriteVarUInt((ulong)_keysLeft);
         }
 
         ReadOnlySpan<byte> key = default;
-        for (long written = 0; written < bytes && _order.TryNext(out var number); _left--)
+        for (long written = 0; written < bytes && _order.TryNext(out var number); _keysLeft--)
         {
             var page = _saved[number >> PageBits];
             var saved = page == 0 ? 0 : Page(page)[number & ((1 << PageBits) - 1)];
@@ -105,14 +105,14 @@ internal sealed class CapturedKeys : ISnapshotParts
             written += BufferWriting.SizeOfBytes(key.Length) + (metadata?.Size ?? 0) + 1 + versions.Size;
         }
 
-        _last = key.ToArray();
-        _end = _left == 0 ? 0 : _end;
-        return _left > 0;
+        _lastWrittenKey = key.ToArray();
+        _end = _keysLeft == 0 ? 0 : _end;
+        return _keysLeft > 0;
     }
 
     public void Dispose()
     {
-        (_saved, _pages, _records, _end, _left, _order) = ([], new Slabs(), new KeyRecords(), 0, 0, default);
+        (_saved, _pages, _records, _end, _keysLeft, _order) = ([], new Slabs(), new KeyRecords(), 0, 0, default);
         _release?.Invoke();
         _release = null;
     }

@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>The metadata of a key. All fields are 0 for an absent key.</summary>
+/// <summary>A key's create and mod revisions, version and lease ID, as in etcd. All are 0 if it is absent.</summary>
 internal readonly record struct KeyMetadata(long Create, long Mod, long Version, long Lease)
 {
     /// <summary>The metadata of a key that was last written before revisions were enabled.</summary>

@@ -3,8 +3,9 @@ using System.Collections;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The key numbers of a table, sorted by the unsigned bytes of the keys and stored in blocks. It changes only when a
-/// key is added or removed. A captured order stays unchanged, because its blocks are copied on write.
+/// The sorted index for range reads and snapshots. It holds the key numbers of a <see cref="KeyTable"/> in blocks,
+/// sorted by the unsigned bytes of the keys. It changes only when a key is added or removed. A captured order stays
+/// unchanged, because its blocks are copied on write.
 /// </summary>
 internal sealed class KeyOrder(KeyTable table)
 {
@@ -12,18 +13,21 @@ internal sealed class KeyOrder(KeyTable table)
     private const int MaxInBlock = 512;
 
     /// <summary>Scanning this many numbers takes about as long as sorting one by its key.</summary>
-    private const int PassedForOneSorted = 256;
+    private const int ScansPerSortedKey = 256;
 
     private Block[] _blocks = new Block[4];
     private int _count;
     private int _age;
 
-    /// <summary>Blocks older than this are shared with the captured order.</summary>
+    /// <summary>
+    /// The age rises with each capture, and a block keeps the one at its creation. Blocks with a lower age than this
+    /// are shared with the captured order.
+    /// </summary>
     private int _capturedAge;
 
     /// <summary>Hints that avoid a search for neighbouring keys: where the last key was added, and removed.</summary>
-    private (int Block, int Index) _added;
-    private int _removed;
+    private (int Block, int Index) _addHint;
+    private int _removeHint;
 
     /// <summary>The order as it is now.</summary>
     public Cursor Read() => new(_blocks, _count);
@@ -34,7 +38,7 @@ internal sealed class KeyOrder(KeyTable table)
     public Walk Between(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isEndless) =>
         _count == 0 || (!isEndless && start.SequenceCompareTo(end) >= 0)
             ? default
-            : new Walk(_blocks, PlaceOf(start), isEndless ? (_count, 0) : PlaceOf(end));
+            : new Walk(_blocks, PositionOf(start), isEndless ? (_count, 0) : PositionOf(end));
 
     /// <summary>
     /// Captures the current order until <see cref="ReleaseCapture"/>, regardless of later additions and removals.
@@ -58,56 +62,57 @@ internal sealed class KeyOrder(KeyTable table)
             return;
         }
 
-        var (index, place) = _added;
-        if (!Belongs(key, index, place))
+        var (index, position) = _addHint;
+        if (!Belongs(key, index, position))
         {
             index = Find(key);
-            place = Find(_blocks[index], key);
+            position = Find(_blocks[index], key);
         }
 
         if (_blocks[index].Count == MaxInBlock)
         {
             var upper = new Block(_age);
-            Own(index).MoveTo(upper, MaxInBlock / 2);
+            WritableBlock(index).MoveTo(upper, MaxInBlock / 2);
             Insert(index + 1, upper);
-            (index, place) = place > MaxInBlock / 2 ? (index + 1, place - (MaxInBlock / 2)) : (index, place);
+            (index, position) =
+                position > MaxInBlock / 2 ? (index + 1, position - (MaxInBlock / 2)) : (index, position);
         }
 
-        Own(index).Insert(place, number);
-        _added = (index, place + 1);
+        WritableBlock(index).Insert(position, number);
+        _addHint = (index, position + 1);
     }
 
     /// <summary>Removes a key that the table still has.</summary>
     public void Remove(int number)
     {
-        var place = _removed < _count ? _blocks[_removed].IndexOf(number) : -1;
-        if (place < 0)
+        var position = _removeHint < _count ? _blocks[_removeHint].IndexOf(number) : -1;
+        if (position < 0)
         {
-            _removed = Find(table.KeyOf(number));
-            place = _blocks[_removed].IndexOf(number);
+            _removeHint = Find(table.KeyOf(number));
+            position = _blocks[_removeHint].IndexOf(number);
         }
 
-        var index = _removed;
-        var block = Own(index);
-        block.Remove(place);
+        var index = _removeHint;
+        var block = WritableBlock(index);
+        block.Remove(position);
         if (block.Count == 0)
         {
-            Drop(index);
+            RemoveBlock(index);
             return;
         }
 
         var left = index + 1 < _count ? index : index - 1;
         if (left >= 0 && _blocks[left].Count + _blocks[left + 1].Count <= MaxInBlock / 2)
         {
-            _blocks[left + 1].CopyTo(Own(left));
-            Drop(left + 1);
+            _blocks[left + 1].CopyTo(WritableBlock(left));
+            RemoveBlock(left + 1);
         }
     }
 
     /// <summary>Sorts the numbers of distinct keys into key order.</summary>
     public void Sort(int[] numbers)
     {
-        if (numbers.Length <= Math.Max(1, table.End / PassedForOneSorted))
+        if (numbers.Length <= Math.Max(1, table.End / ScansPerSortedKey))
         {
             Array.Sort(numbers, (left, right) => Compare(left, table.KeyOf(right)));
             return;
@@ -130,7 +135,7 @@ internal sealed class KeyOrder(KeyTable table)
     }
 
     /// <summary>Whether a key that is below the last key belongs at the given position, which may be invalid.</summary>
-    private bool Belongs(ReadOnlySpan<byte> key, int index, int place)
+    private bool Belongs(ReadOnlySpan<byte> key, int index, int position)
     {
         if (index >= _count)
         {
@@ -138,14 +143,14 @@ internal sealed class KeyOrder(KeyTable table)
         }
 
         var block = _blocks[index];
-        var hasPrevious = place > 0 && place <= block.Count;
-        if (!hasPrevious || Compare(block.Numbers[place - 1], key) >= 0)
+        var hasPrevious = position > 0 && position <= block.Count;
+        if (!hasPrevious || Compare(block.Numbers[position - 1], key) >= 0)
         {
             return false;
         }
 
         // The key is above the previous one and below the last one, so there is a next one.
-        var next = place < block.Count ? block.Numbers[place] : _blocks[index + 1].Numbers[0];
+        var next = position < block.Count ? block.Numbers[position] : _blocks[index + 1].Numbers[0];
         return Compare(next, key) > 0;
     }
 
@@ -157,11 +162,11 @@ internal sealed class KeyOrder(KeyTable table)
             Insert(_count, new Block(_age));
         }
 
-        var last = Own(_count - 1);
+        var last = WritableBlock(_count - 1);
         last.Insert(last.Count, number);
     }
 
-    private Block Own(int index)
+    private Block WritableBlock(int index)
     {
         var block = _blocks[index];
         if (block.Age < _capturedAge)
@@ -186,7 +191,7 @@ internal sealed class KeyOrder(KeyTable table)
         _count++;
     }
 
-    private void Drop(int index)
+    private void RemoveBlock(int index)
     {
         _count--;
         Array.Copy(_blocks, index + 1, _blocks, index, _count - index);
@@ -206,7 +211,7 @@ internal sealed class KeyOrder(KeyTable table)
         return low - 1;
     }
 
-    /// <summary>The place in the block where the key is or belongs.</summary>
+    /// <summary>The position in the block where the key is or belongs.</summary>
     private int Find(Block block, ReadOnlySpan<byte> key)
     {
         var (low, high) = (0, block.Count);
@@ -220,7 +225,7 @@ internal sealed class KeyOrder(KeyTable table)
     }
 
     /// <summary>The position of the first key that is not less than the given one.</summary>
-    private (int Block, int Index) PlaceOf(ReadOnlySpan<byte> key)
+    private (int Block, int Index) PositionOf(ReadOnlySpan<byte> key)
     {
         var block = Find(key);
         var index = Find(_blocks[block], key);

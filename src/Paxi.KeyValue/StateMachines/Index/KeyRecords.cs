@@ -41,7 +41,7 @@ internal sealed class KeyRecords
     {
         if (versions.Ring is null && versions.Size <= PackedVersions.MaxBytes)
         {
-            var bytes = Take(key, versions.Size, out var record);
+            var bytes = Allocate(key, versions.Size, out var record);
             versions.Packed.CopyTo(bytes[PutAtEnd(bytes, versions.Size)..]);
             return record;
         }
@@ -53,8 +53,8 @@ internal sealed class KeyRecords
         }
 
         _rings[number] = versions.Ring ?? new KeyVersions(versions.Packed);
-        HeadOf(Take(key, 0, out var ringed)).Ring = number + 1;
-        return ringed;
+        HeadOf(Allocate(key, 0, out var ringRecord)).Ring = number + 1;
+        return ringRecord;
     }
 
     /// <summary>Adds a version to a key.</summary>
@@ -72,18 +72,18 @@ internal sealed class KeyRecords
             return Add(_rings[head.Ring - 1]!, array ?? value.ToArray(), versionLimit);
         }
 
-        var before = head.Length;
+        var oldBytes = head.Length;
         var added = BufferWriting.SizeOfBytes(value.Length);
-        var each = head.Each;
+        var versionSize = head.VersionSize;
         var kept = bytes.Slice(
-            head.Start, PackedVersions.LengthOf(bytes.Slice(head.Start, before), versionLimit - 1, ref each));
+            head.Start, PackedVersions.LengthOf(bytes.Slice(head.Start, oldBytes), versionLimit - 1, ref versionSize));
         var size = added + kept.Length;
         if (size > PackedVersions.MaxBytes || array is not null)
         {
             var ring = new KeyVersions(kept);
             Add(ring, array ?? value.ToArray(), versionLimit);
             record = Replace(record, new Versions(ring));
-            return ring.PackedBytes - before;
+            return ring.PackedBytes - oldBytes;
         }
 
         var keyEnd = Unsafe.SizeOf<Head>() + head.KeyLength;
@@ -103,15 +103,15 @@ internal sealed class KeyRecords
         else
         {
             var old = record;
-            bytes = Take(KeyIn(bytes), size + (kept.Length < MinBytesForSlack ? 0 : size / 4), out record);
+            bytes = Allocate(KeyIn(bytes), size + (kept.Length < MinBytesForSlack ? 0 : size / 4), out record);
             kept.CopyTo(bytes[(PutAtEnd(bytes, size) + added)..]);
             _slabs.Free(old);
             head = ref HeadOf(bytes);
         }
 
-        head.Each = (ushort)(kept.IsEmpty || each == added ? added : 0);
+        head.VersionSize = (ushort)(kept.IsEmpty || versionSize == added ? added : 0);
         PackedVersions.Put(bytes[head.Start..], value);
-        return size - before;
+        return size - oldBytes;
     }
 
     /// <summary>Replaces the versions of a key.</summary>
@@ -140,9 +140,9 @@ internal sealed class KeyRecords
 
     private static int Add(KeyVersions ring, byte[] value, int versionLimit)
     {
-        var before = ring.PackedBytes;
+        var oldBytes = ring.PackedBytes;
         ring.Add(value, versionLimit, KeyValueLimits.MaxHistoryBytes);
-        return ring.PackedBytes - before;
+        return ring.PackedBytes - oldBytes;
     }
 
     private static ref Head HeadOf(Span<byte> bytes) => ref MemoryMarshal.AsRef<Head>(bytes);
@@ -167,9 +167,9 @@ internal sealed class KeyRecords
     }
 
     /// <summary>Allocates a block with the key and the given number of free bytes after it.</summary>
-    private Span<byte> Take(ReadOnlySpan<byte> key, int more, out uint record)
+    private Span<byte> Allocate(ReadOnlySpan<byte> key, int freeBytes, out uint record)
     {
-        record = _slabs.Take(Unsafe.SizeOf<Head>() + key.Length + more);
+        record = _slabs.Take(Unsafe.SizeOf<Head>() + key.Length + freeBytes);
         var bytes = _slabs[record];
         HeadOf(bytes) = new Head { KeyLength = (ushort)key.Length };
         key.CopyTo(bytes[Unsafe.SizeOf<Head>()..]);
@@ -187,6 +187,6 @@ internal sealed class KeyRecords
         public ushort Length;
 
         /// <summary>The encoded size of each version if all are known to be equal. Otherwise 0.</summary>
-        public ushort Each;
+        public ushort VersionSize;
     }
 }

@@ -9,22 +9,22 @@ internal sealed class KeyTable
 {
     private const int SegmentBits = 11;
     private const int BucketBits = 13;
-    private const int FirstLength = 8;
+    private const int InitialLength = 8;
 
     private readonly Action<uint, uint> _onMoved;
 
     /// <summary>The entries by key number. The first segment starts small and grows.</summary>
-    private Entry[][] _segments = [new Entry[FirstLength]];
+    private Entry[][] _segments = [new Entry[InitialLength]];
 
     /// <summary>
     /// The first link of each bucket, also in segments. A link is a key number plus 1, and 0 ends a chain.
     /// </summary>
-    private int[][] _buckets = [new int[FirstLength]];
-    private int _bucketCount = FirstLength;
+    private int[][] _buckets = [new int[InitialLength]];
+    private int _bucketCount = InitialLength;
 
     /// <summary>One less than the smallest power of two that has room for all buckets.</summary>
-    private int _mask = FirstLength - 1;
-    private int _free;
+    private int _mask = InitialLength - 1;
+    private int _firstFreeLink;
 
     public KeyTable() => _onMoved = OnMoved;
 
@@ -68,7 +68,7 @@ internal sealed class KeyTable
     /// <summary>Adds an absent key and returns its number.</summary>
     public int Add(ReadOnlySpan<byte> key, Versions versions)
     {
-        var number = Take();
+        var number = AllocateNumber();
         var hash = KeyHash.Of(key);
         ref var bucket = ref Bucket(hash);
         At(number) = new Entry { Record = Records.Add(key, versions), Hash = hash, Next = bucket };
@@ -76,7 +76,7 @@ internal sealed class KeyTable
         Count++;
         while (_bucketCount < Count + (Count >> 1))
         {
-            Split();
+            SplitBucket();
         }
 
         return number;
@@ -116,8 +116,8 @@ internal sealed class KeyTable
         link = entry.Next;
         Records.Free(entry.Record);
         Records.Compact(entry.Record, _onMoved);
-        entry = new Entry { Next = _free };
-        _free = number + 1;
+        entry = new Entry { Next = _firstFreeLink };
+        _firstFreeLink = number + 1;
         Count--;
     }
 
@@ -144,12 +144,12 @@ internal sealed class KeyTable
     private ref int BucketAt(int bucket) => ref _buckets[bucket >> BucketBits][bucket & ((1 << BucketBits) - 1)];
 
     /// <summary>Allocates an unused key number.</summary>
-    private int Take()
+    private int AllocateNumber()
     {
-        if (_free != 0)
+        if (_firstFreeLink != 0)
         {
-            var number = _free - 1;
-            _free = At(number).Next;
+            var number = _firstFreeLink - 1;
+            _firstFreeLink = At(number).Next;
             return number;
         }
 
@@ -158,7 +158,7 @@ internal sealed class KeyTable
     }
 
     /// <summary>Adds a bucket and moves its share of the keys into it.</summary>
-    private void Split()
+    private void SplitBucket()
     {
         var added = _bucketCount;
         MakeRoom(ref _buckets, added, BucketBits);

@@ -6,7 +6,8 @@ namespace Paxi.Actors.StateMachines;
 /// <summary>
 /// A slab allocator for small blocks of bytes, in arrays of 64 KiB. Millions of long-lived objects would cause garbage
 /// collection pauses of tenths of a second, but a few thousand arrays do not. Each array holds blocks of one size and
-/// is released when none of them is in use. A block keeps its number unless <see cref="Compact"/> moves it.
+/// is released when none of them is in use. A block's number is the index of its slab, followed by 12 bits for its
+/// offset in units of 16 bytes. It stays the same unless <see cref="Compact"/> moves the block.
 /// </summary>
 internal sealed class Slabs
 {
@@ -23,10 +24,10 @@ internal sealed class Slabs
     /// <summary>A size class tolerates one free block for this many used ones, in addition to two slabs.</summary>
     private const int LiveBlocksPerFree = 8;
 
-    private readonly List<Size> _sizes = [];
+    private readonly List<SizeClass> _sizes = [];
     private Slab[] _slabs = new Slab[4];
     private int _end;
-    private int _free = None;
+    private int _firstReleased = None;
 
     /// <summary>The size of all slabs, including their free blocks.</summary>
     public long AllocatedBytes => _sizes.Sum(static size => size.Bytes);
@@ -45,19 +46,19 @@ internal sealed class Slabs
     /// <param name="bytes">The minimum length, from 1 byte to 32 KiB.</param>
     public uint Take(int bytes)
     {
-        var (index, units) = SizeOf(bytes);
+        var (index, units) = SizeClassOf(bytes);
         while (_sizes.Count <= index)
         {
-            _sizes.Add(new Size());
+            _sizes.Add(new SizeClass());
         }
 
         var size = _sizes[index];
-        if (size.Open == None)
+        if (size.FirstWithRoom == None)
         {
-            Open(size, units);
+            AddSlab(size, units);
         }
 
-        ref var slab = ref _slabs[size.Open];
+        ref var slab = ref _slabs[size.FirstWithRoom];
         var unit = slab.Free;
         if (unit == None)
         {
@@ -71,10 +72,10 @@ internal sealed class Slabs
 
         slab.Live++;
         size.LiveBytes += slab.BlockBytes;
-        var block = ((uint)size.Open << SlabBits) | (uint)unit;
+        var block = ((uint)size.FirstWithRoom << SlabBits) | (uint)unit;
         if (slab.IsFull)
         {
-            Unlink(size, size.Open);
+            Unlink(size, size.FirstWithRoom);
         }
 
         return block;
@@ -84,7 +85,7 @@ internal sealed class Slabs
     {
         var index = (int)(block >> SlabBits);
         ref var slab = ref _slabs[index];
-        var size = _sizes[SizeOf(slab.BlockBytes).Index];
+        var size = _sizes[SizeClassOf(slab.BlockBytes).Index];
         var wasFull = slab.IsFull;
         var unit = (int)(block & (MaxUnits - 1));
         BinaryPrimitives.WriteInt32LittleEndian(slab.Bytes.AsSpan(unit << UnitBits), slab.Free);
@@ -119,7 +120,7 @@ internal sealed class Slabs
             return;
         }
 
-        var size = _sizes[SizeOf(slab.BlockBytes).Index];
+        var size = _sizes[SizeClassOf(slab.BlockBytes).Index];
         if (size.Bytes - size.LiveBytes > (size.LiveBytes / LiveBlocksPerFree) + (2 * (MaxUnits << UnitBits)))
         {
             // The other slabs have room for all blocks, so no new slab takes this index during the move.
@@ -148,19 +149,19 @@ internal sealed class Slabs
         }
     }
 
-    private void Release(Size size, int index)
+    private void Release(SizeClass size, int index)
     {
         ref var slab = ref _slabs[index];
         Unlink(size, index);
         size.Slabs--;
         size.Bytes -= slab.Bytes.Length;
         size.LiveBytes -= slab.Live * slab.BlockBytes;
-        slab = new Slab { Next = _free };
-        _free = index;
+        slab = new Slab { Next = _firstReleased };
+        _firstReleased = index;
     }
 
     /// <summary>The size classes are 1 to 16 units, and then eight classes for each doubling.</summary>
-    private static (int Index, int Units) SizeOf(int bytes)
+    private static (int Index, int Units) SizeClassOf(int bytes)
     {
         var last = (bytes - 1) >> UnitBits;
         if (last < 16)
@@ -173,9 +174,9 @@ internal sealed class Slabs
         return ((shift * 8) + eighth, (eighth + 1) << shift);
     }
 
-    private void Open(Size size, int units)
+    private void AddSlab(SizeClass size, int units)
     {
-        var index = _free;
+        var index = _firstReleased;
         if (index == None)
         {
             if (_end == _slabs.Length)
@@ -187,7 +188,7 @@ internal sealed class Slabs
         }
         else
         {
-            _free = _slabs[index].Next;
+            _firstReleased = _slabs[index].Next;
         }
 
         var blocks = Math.Min(MaxUnits / units, FirstBlocks << Math.Min(size.Slabs, SlabBits));
@@ -203,18 +204,18 @@ internal sealed class Slabs
         Link(size, index);
     }
 
-    private void Link(Size size, int index)
+    private void Link(SizeClass size, int index)
     {
-        (_slabs[index].Next, _slabs[index].Previous) = (size.Open, None);
-        if (size.Open != None)
+        (_slabs[index].Next, _slabs[index].Previous) = (size.FirstWithRoom, None);
+        if (size.FirstWithRoom != None)
         {
-            _slabs[size.Open].Previous = index;
+            _slabs[size.FirstWithRoom].Previous = index;
         }
 
-        size.Open = index;
+        size.FirstWithRoom = index;
     }
 
-    private void Unlink(Size size, int index)
+    private void Unlink(SizeClass size, int index)
     {
         var (next, previous) = (_slabs[index].Next, _slabs[index].Previous);
         if (next != None)
@@ -224,7 +225,7 @@ internal sealed class Slabs
 
         if (previous == None)
         {
-            size.Open = next;
+            size.FirstWithRoom = next;
         }
         else
         {
@@ -256,7 +257,7 @@ internal sealed class Slabs
             BinaryPrimitives.ReadInt32LittleEndian(Bytes.AsSpan(unit << UnitBits));
     }
 
-    private sealed class Size
+    private sealed class SizeClass
     {
         public int Slabs { get; set; }
 
@@ -266,6 +267,6 @@ internal sealed class Slabs
         public long LiveBytes { get; set; }
 
         /// <summary>The first slab that has room.</summary>
-        public int Open { get; set; } = None;
+        public int FirstWithRoom { get; set; } = None;
     }
 }

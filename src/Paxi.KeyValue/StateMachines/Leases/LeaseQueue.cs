@@ -8,32 +8,32 @@ internal sealed class LeaseQueue
     private readonly Segments<Entry> _heap = new();
 
     /// <summary>The heap position of each lease number.</summary>
-    private readonly Segments<int> _places = new();
+    private readonly Segments<int> _positions = new();
     private int _count;
 
     /// <summary>The number of the first lease; -1 when there is none with that deadline or an earlier one.</summary>
     public int FirstUpTo(long deadline) => _count > 0 && _heap[0].Deadline <= deadline ? _heap[0].Number : -1;
 
-    public void Add(int number, in Lease lease) => Settle(_count++, new Entry(lease.Deadline, lease.Id, number));
+    public void Add(int number, in Lease lease) => Sift(_count++, new Entry(lease.Deadline, lease.Id, number));
 
     public void Remove(int number)
     {
-        var place = _places[number];
-        if (place < --_count)
+        var position = _positions[number];
+        if (position < --_count)
         {
-            Settle(place, _heap[_count]);
+            Sift(position, _heap[_count]);
         }
     }
 
     /// <summary>Places the entry at the given position and sifts it up or down.</summary>
-    private void Settle(int place, Entry entry)
+    private void Sift(int position, Entry entry)
     {
-        for (; place > 0 && entry.IsBefore(_heap[(place - 1) / 2]); place = (place - 1) / 2)
+        for (; position > 0 && entry.IsBefore(_heap[(position - 1) / 2]); position = (position - 1) / 2)
         {
-            Put(place, _heap[(place - 1) / 2]);
+            Put(position, _heap[(position - 1) / 2]);
         }
 
-        for (var child = (2 * place) + 1; child < _count; place = child, child = (2 * place) + 1)
+        for (var child = (2 * position) + 1; child < _count; position = child, child = (2 * position) + 1)
         {
             child += child + 1 < _count && _heap[child + 1].IsBefore(_heap[child]) ? 1 : 0;
             if (entry.IsBefore(_heap[child]))
@@ -41,16 +41,16 @@ internal sealed class LeaseQueue
                 break;
             }
 
-            Put(place, _heap[child]);
+            Put(position, _heap[child]);
         }
 
-        Put(place, entry);
+        Put(position, entry);
     }
 
-    private void Put(int place, Entry entry)
+    private void Put(int position, Entry entry)
     {
-        _heap[place] = entry;
-        _places[entry.Number] = place;
+        _heap[position] = entry;
+        _positions[entry.Number] = position;
     }
 
     private readonly record struct Entry(long Deadline, long Id, int Number)

@@ -19,7 +19,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     private readonly LeaseQueue _waiting = new();
     private readonly LeaseQueue _running = new();
     private readonly Segments<(int First, int Count)> _keys = new();
-    private int _withKeys;
+    private int _leasesWithKeys;
 
     /// <summary>
     /// Maps each lease ID to its time to live and deadline. All are big-endian, and the ID's sign bit is flipped.
@@ -29,7 +29,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     public int Count => ById.Count;
 
     /// <summary>The number of leases without a key.</summary>
-    public int EmptyCount => Count - _withKeys;
+    public int EmptyCount => Count - _leasesWithKeys;
 
     public long LastTick { get; set; }
 
@@ -152,7 +152,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
         ref var slot = ref slots[key];
         if (from != 0)
         {
-            ref var keys = ref _keys[Existing(from)];
+            ref var keys = ref _keys[RequireLease(from)];
             (slot.Previous == 0 ? ref keys.First : ref slots[slot.Previous - 1].Next) = slot.Next;
             if (slot.Next != 0)
             {
@@ -160,19 +160,19 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
             }
 
             keys.Count--;
-            _withKeys -= keys.Count == 0 ? 1 : 0;
+            _leasesWithKeys -= keys.Count == 0 ? 1 : 0;
         }
 
         if (to != 0)
         {
-            ref var keys = ref _keys[Existing(to)];
+            ref var keys = ref _keys[RequireLease(to)];
             (slot.Previous, slot.Next) = (0, keys.First);
             if (keys.First != 0)
             {
                 slots[keys.First - 1].Previous = key + 1;
             }
 
-            _withKeys += keys.Count == 0 ? 1 : 0;
+            _leasesWithKeys += keys.Count == 0 ? 1 : 0;
             keys = (key + 1, keys.Count + 1);
         }
     }
@@ -192,7 +192,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
         return bytes;
     }
 
-    private int Existing(long id) => Find(id) is >= 0 and var number
+    private int RequireLease(long id) => Find(id) is >= 0 and var number
         ? number
         : throw new InvariantException("the lease of a key exists", $"there is no lease {id:x}");
 

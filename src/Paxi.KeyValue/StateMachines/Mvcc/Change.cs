@@ -14,7 +14,7 @@ internal readonly ref struct Change
     /// <summary>The maximum encoded size: a key, two values and their metadata.</summary>
     public const int MaxBytes = KeyValueLimits.MaxLargeKeyBytes + (2 * KeyValueLimits.MaxLargeValueBytes) + 128;
 
-    private readonly int _after;
+    private readonly int _afterOffset;
     private readonly LargeValues _large;
 
     /// <param name="bytes">The encoded change, with only the lengths of the values in <paramref name="large"/>.</param>
@@ -26,8 +26,8 @@ internal readonly ref struct Change
     {
         Bytes = bytes;
         _large = large;
-        Revision = Number(bytes, ref _after);
-        Key = Take(bytes, ref _after, KeyValueLimits.MaxLargeKeyBytes);
+        Revision = ReadVarInt(bytes, ref _afterOffset);
+        Key = ReadBytes(bytes, ref _afterOffset, KeyValueLimits.MaxLargeKeyBytes);
     }
 
     /// <summary>The encoded change without the values that are held separately.</summary>
@@ -37,14 +37,14 @@ internal readonly ref struct Change
 
     public ReadOnlySpan<byte> Key { get; }
 
-    public bool IsDelete => Bytes[_after] == 0;
+    public bool IsDelete => Bytes[_afterOffset] == 0;
 
     public KeyState After
     {
         get
         {
-            var position = _after;
-            return State(ref position, _large.After);
+            var position = _afterOffset;
+            return ReadState(ref position, _large.After);
         }
     }
 
@@ -53,7 +53,7 @@ internal readonly ref struct Change
         get
         {
             var position = BeforeOffset;
-            var state = State(ref position, _large.Before);
+            var state = ReadState(ref position, _large.Before);
             return position == Bytes.Length ? state : throw Damaged();
         }
     }
@@ -63,8 +63,8 @@ internal readonly ref struct Change
     {
         get
         {
-            var position = _after;
-            State(ref position, _large.After);
+            var position = _afterOffset;
+            ReadState(ref position, _large.After);
             return position;
         }
     }
@@ -88,7 +88,7 @@ internal readonly ref struct Change
 
     private static WireFormatException Damaged() => new("a change in the store's history is damaged");
 
-    private static long Number(ReadOnlySpan<byte> bytes, scoped ref int position)
+    private static long ReadVarInt(ReadOnlySpan<byte> bytes, scoped ref int position)
     {
         var number = 0L;
         for (var shift = 0; shift < 64 && position < bytes.Length; shift += 7)
@@ -104,9 +104,9 @@ internal readonly ref struct Change
         throw Damaged();
     }
 
-    private static ReadOnlySpan<byte> Take(ReadOnlySpan<byte> bytes, scoped ref int position, int max)
+    private static ReadOnlySpan<byte> ReadBytes(ReadOnlySpan<byte> bytes, scoped ref int position, int max)
     {
-        var length = Number(bytes, ref position);
+        var length = ReadVarInt(bytes, ref position);
         if ((ulong)length > (ulong)Math.Min(max, bytes.Length - position))
         {
             throw Damaged();
@@ -116,7 +116,7 @@ internal readonly ref struct Change
         return bytes.Slice(position - (int)length, (int)length);
     }
 
-    private KeyState State(scoped ref int position, byte[]? large)
+    private KeyState ReadState(scoped ref int position, byte[]? large)
     {
         var bytes = Bytes;
         var kind = position < bytes.Length ? bytes[position++] : throw Damaged();
@@ -126,16 +126,16 @@ internal readonly ref struct Change
         }
 
         var metadata = new KeyMetadata(
-            Number(bytes, ref position), Number(bytes, ref position), Number(bytes, ref position),
-            Number(bytes, ref position));
+            ReadVarInt(bytes, ref position), ReadVarInt(bytes, ref position), ReadVarInt(bytes, ref position),
+            ReadVarInt(bytes, ref position));
         if (large is not null)
         {
-            Number(bytes, ref position);
+            ReadVarInt(bytes, ref position);
             return new KeyState(metadata, large);
         }
 
         return kind == 1 && metadata.Version > 0
-            ? new KeyState(metadata, Take(bytes, ref position, KeyValueLimits.MaxLargeValueBytes))
+            ? new KeyState(metadata, ReadBytes(bytes, ref position, KeyValueLimits.MaxLargeValueBytes))
             : throw Damaged();
     }
 }

@@ -3,9 +3,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The changes of the history, stored contiguously with length prefixes in large arrays. They are numbered from 1, but
-/// the numbers are not part of the replicated state. Compacted ("forgotten") changes stay in memory until they are
-/// dropped, so that a compaction need not touch each change.
+/// The changes of keys in the order of their revisions, from which watches and reads of past revisions are served. They
+/// are stored contiguously with length prefixes in large arrays. They are numbered from 1, but the numbers are not part
+/// of the replicated state. Compacted ("forgotten") changes stay in memory until they are dropped, so that a compaction
+/// need not touch each change.
 /// </summary>
 /// <remarks>
 /// A large value is not copied into those arrays. The change that wrote it, the change that replaced it and the key's
@@ -27,7 +28,7 @@ internal sealed class ChangeLog
     private const int FirstChunkBytes = 4 << 10;
     private const int ChunkBytes = 256 << 10;
 
-    private readonly List<Place[]> _pages = [];
+    private readonly List<IndexEntry[]> _pages = [];
     private readonly List<Chunk> _chunks = [];
 
     /// <summary>The large values of each page's changes; null for a page without any.</summary>
@@ -42,7 +43,7 @@ internal sealed class ChangeLog
     private int _firstChunk;
 
     /// <summary>Released buffers that are reused, so that a full history creates no garbage.</summary>
-    private Place[]? _sparePage;
+    private IndexEntry[]? _sparePage;
     private byte[]? _spareChunk;
 
     /// <summary>The first change that is still in memory, although it may be compacted.</summary>
@@ -75,8 +76,8 @@ internal sealed class ChangeLog
     {
         get
         {
-            ref var place = ref At(number);
-            var (bytes, offset) = (_chunks[place.Chunk - _firstChunk].Bytes, place.Offset);
+            ref var entry = ref At(number);
+            var (bytes, offset) = (_chunks[entry.Chunk - _firstChunk].Bytes, entry.Offset);
             var large = LargeOf(number);
             if (large.Length == 0)
             {
@@ -131,7 +132,7 @@ internal sealed class ChangeLog
         before.Put(to, omitsValue: large.Before is not null);
         if (PageOf(End) == _pages.Count)
         {
-            _pages.Add(_sparePage ?? new Place[1 << PageBits]);
+            _pages.Add(_sparePage ?? new IndexEntry[1 << PageBits]);
             _large.Add(null);
             _sparePage = null;
         }
@@ -142,7 +143,7 @@ internal sealed class ChangeLog
         }
 
         var growth = (before.IsAbsent ? 1 : 0) - (after.IsAbsent ? 1 : 0);
-        At(End) = new Place(revision, earlier, _position, _firstChunk + _chunks.Count - 1, chunk.Used, growth);
+        At(End) = new IndexEntry(revision, earlier, _position, _firstChunk + _chunks.Count - 1, chunk.Used, growth);
         chunk.Used += stored;
         _position += size;
         return End++;
@@ -154,10 +155,10 @@ internal sealed class ChangeLog
         if (number < End)
         {
             ReleaseLarge(number, End);
-            var place = At(number);
-            var index = place.Chunk - _firstChunk;
+            var entry = At(number);
+            var index = entry.Chunk - _firstChunk;
             _chunks.RemoveRange(index + 1, _chunks.Count - index - 1);
-            (_chunks[index].Used, _position, End) = (place.Offset, place.Position, number);
+            (_chunks[index].Used, _position, End) = (entry.Offset, entry.Position, number);
         }
     }
 
@@ -232,17 +233,17 @@ internal sealed class ChangeLog
                 continue;
             }
 
-            var (place, large) = (At(number), page[number & PageMask]);
+            var (entry, large) = (At(number), page[number & PageMask]);
             var change = this[number];
-            var end = place.Offset + BufferWriting.SizeOfBytes(change.Size(withBefore: true)) - large.Length;
+            var end = entry.Offset + BufferWriting.SizeOfBytes(change.Size(withBefore: true)) - large.Length;
             if (large.After is { } after)
             {
-                yield return (place.Chunk - _firstChunk, end - change.Bytes.Length + change.BeforeOffset, after);
+                yield return (entry.Chunk - _firstChunk, end - change.Bytes.Length + change.BeforeOffset, after);
             }
 
             if (large.Before is { } before)
             {
-                yield return (place.Chunk - _firstChunk, end, before);
+                yield return (entry.Chunk - _firstChunk, end, before);
             }
         }
     }
@@ -278,7 +279,7 @@ internal sealed class ChangeLog
 
     private int PageOf(long number) => (int)((number >> PageBits) - _firstPage);
 
-    private ref Place At(long number) => ref _pages[PageOf(number)][number & PageMask];
+    private ref IndexEntry At(long number) => ref _pages[PageOf(number)][number & PageMask];
 
     private Chunk ChunkFor(int size)
     {
@@ -302,7 +303,8 @@ internal sealed class ChangeLog
     }
 
     /// <param name="Position">The bytes of all changes before it.</param>
-    private readonly record struct Place(long Revision, long Earlier, long Position, int Chunk, int Offset, int Growth);
+    private readonly record struct IndexEntry(
+        long Revision, long Earlier, long Position, int Chunk, int Offset, int Growth);
 
     private sealed class Chunk(byte[] bytes)
     {

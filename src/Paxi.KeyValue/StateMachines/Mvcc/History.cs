@@ -3,20 +3,21 @@ using System.Buffers.Binary;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The changes since the oldest revision. Each change holds the key's previous state and links to its previous change,
-/// so the past of a key is found from its last change. For a deleted key, the last change is in <see cref="Deleted"/>.
+/// The MVCC history: the changes since the oldest revision that is not compacted. Each change holds the key's previous
+/// state and links to its previous change, so the past of a key is found from its last change. For a deleted key, the
+/// last change is in <see cref="Deleted"/>.
 /// </summary>
 /// <param name="maxBytes">The size limit. Beyond it, the oldest revisions are compacted.</param>
 internal sealed class History(long maxBytes, long oldest)
 {
     /// <summary>How many compacted changes a command drops, in addition to as many as it added.</summary>
-    private const int DroppedAtOnce = 16_384;
+    private const int MaxDropsPerCommand = 16_384;
 
     /// <summary>
     /// Dropping a delete is slow and a batch may have thousands of commands, so each command drops only this many, or
     /// as many bytes as it added.
     /// </summary>
-    private const int DeletesAtOnce = 4;
+    private const int MaxDeletesPerCommand = 4;
 
     public ChangeLog Changes { get; } = new();
 
@@ -125,7 +126,7 @@ internal sealed class History(long maxBytes, long oldest)
 
         if (Changes.FirstRetained < Changes.First)
         {
-            Drop(Math.Min(Changes.First, Changes.FirstRetained + DroppedAtOnce + added), addedBytes);
+            Drop(Math.Min(Changes.First, Changes.FirstRetained + MaxDropsPerCommand + added), addedBytes);
         }
     }
 
@@ -134,7 +135,7 @@ internal sealed class History(long maxBytes, long oldest)
     /// </summary>
     private void Drop(long end, long bytes)
     {
-        if (Changes.First == Changes.End && Deleted.Count > DeletesAtOnce)
+        if (Changes.First == Changes.End && Deleted.Count > MaxDeletesPerCommand)
         {
             Deleted = new StoredKeys();
         }
@@ -147,7 +148,7 @@ internal sealed class History(long maxBytes, long oldest)
                 continue;
             }
 
-            if (deletes++ >= DeletesAtOnce && Changes.BytesFrom(number) <= left)
+            if (deletes++ >= MaxDeletesPerCommand && Changes.BytesFrom(number) <= left)
             {
                 end = number;
             }

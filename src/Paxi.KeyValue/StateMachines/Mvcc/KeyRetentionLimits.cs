@@ -5,10 +5,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The limits that an operator has set, where each key has its own log. They are the state of the object
-/// <see cref="SingleKeys.RetentionObject"/>, so they are decided, stored and copied like a key. That object is not
-/// ordered with the keys, so the effect of a command on a key must not depend on it. Only proposers apply it, by a
-/// <see cref="VersionLimit"/> or a <see cref="TrimKey"/>.
+/// The limits on old versions that an operator has set, in protocols where each key has its own log. They are the state
+/// of the object <see cref="SingleKeys.RetentionObject"/>, so they are decided, stored and copied like a key. That
+/// object is not ordered with the keys, so the effect of a command on a key must not depend on it. Only proposers apply
+/// it, by a <see cref="VersionLimit"/> or a <see cref="TrimKey"/>.
 /// <code>
 /// state := nothing | 0, form (2), max versions or 0, max old version bytes + 1 or 0; varints
 /// </code>

@@ -14,8 +14,9 @@ namespace Paxi.Actors.StateMachines;
 internal readonly record struct KeyRecord(KeyMetadata Metadata, long Renewals = 0);
 
 /// <summary>
-/// The revision of each key, where each key has its own log. A key is counted from its first write in a
-/// <see cref="StoreBodies.Keyed"/> command. From then on every write counts, and its record outlives a delete.
+/// The revision of each key, in protocols where each key has its own log, and so there is no global revision. A key has
+/// revisions (is "counted") from its first write in a <see cref="StoreBodies.Keyed"/> command. From then on, every
+/// write raises its revision, and its record outlives a delete.
 /// <code>
 /// header := 0, form (1), create revision, mod revision, version, lease, renewals if it has a lease; varints
 /// </code>
@@ -123,28 +124,28 @@ internal sealed class KeyRevisions
     {
         if (!BySpan.ContainsKey(key))
         {
-            Change(key, new KeyRecord(Counted(default, isPresent: true)));
+            SetUndoable(key, new KeyRecord(OrInitialMetadata(default, isPresent: true)));
         }
     }
 
     public void Put(ReadOnlySpan<byte> key, bool wasPresent, long lease)
     {
-        if (Counts(key, out var before))
+        if (IsCounted(key, out var before))
         {
-            var last = Counted(before, wasPresent);
+            var last = OrInitialMetadata(before, wasPresent);
             var revision = Math.Max(last.Mod, Floor) + 1;
             var created = wasPresent ? last.Create : revision;
-            Change(key, new KeyRecord(new KeyMetadata(created, revision, last.Version + 1, lease)));
+            SetUndoable(key, new KeyRecord(new KeyMetadata(created, revision, last.Version + 1, lease)));
         }
     }
 
     /// <summary>Records the deletion of an existing key.</summary>
     public void Delete(ReadOnlySpan<byte> key)
     {
-        if (Counts(key, out var before))
+        if (IsCounted(key, out var before))
         {
-            var revision = Math.Max(Counted(before, isPresent: true).Mod, Floor) + 1;
-            Change(key, new KeyRecord(new KeyMetadata(0, revision, 0, 0)));
+            var revision = Math.Max(OrInitialMetadata(before, isPresent: true).Mod, Floor) + 1;
+            SetUndoable(key, new KeyRecord(new KeyMetadata(0, revision, 0, 0)));
         }
     }
 
@@ -153,7 +154,7 @@ internal sealed class KeyRevisions
     {
         if (RecordOf(key) is { Metadata.Lease: not 0 } record)
         {
-            Change(key, record with { Renewals = record.Renewals + 1 });
+            SetUndoable(key, record with { Renewals = record.Renewals + 1 });
         }
     }
 
@@ -212,7 +213,7 @@ internal sealed class KeyRevisions
     }
 
     /// <summary>A key without a record is treated as last changed at revision 1, or at the floor.</summary>
-    private KeyMetadata Counted(in KeyMetadata metadata, bool isPresent)
+    private KeyMetadata OrInitialMetadata(in KeyMetadata metadata, bool isPresent)
     {
         CheckPresence(metadata, isPresent);
         var first = Math.Max(Floor, 1);
@@ -236,10 +237,10 @@ internal sealed class KeyRevisions
         }
     }
 
-    private bool Counts(ReadOnlySpan<byte> key, out KeyMetadata metadata) =>
+    private bool IsCounted(ReadOnlySpan<byte> key, out KeyMetadata metadata) =>
         (metadata = Of(key, isPresent: false)).Mod > 0 || StartsCounting;
 
-    private void Change(ReadOnlySpan<byte> key, in KeyRecord after)
+    private void SetUndoable(ReadOnlySpan<byte> key, in KeyRecord after)
     {
         var name = BySpan.TryGetValue(key, out var known, out var before) ? known : key.ToArray();
         _undo.Add((name, before));

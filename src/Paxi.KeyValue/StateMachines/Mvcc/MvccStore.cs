@@ -10,7 +10,7 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 internal sealed class MvccStore
 {
-    private readonly List<Saved> _undo = [];
+    private readonly List<UndoEntry> _undo = [];
     private KeyRecords _undoRecords = new();
     private bool _isUndoable;
 
@@ -20,7 +20,7 @@ internal sealed class MvccStore
     private long _undoBytes;
 
     /// <summary>The first change of the next revision.</summary>
-    private long _open = 1;
+    private long _pending = 1;
 
     public MvccStore(StoredKeys keys, long revision, History history)
     {
@@ -47,7 +47,7 @@ internal sealed class MvccStore
     public long Revision { get; private set; }
 
     /// <summary>Whether the next revision has a write.</summary>
-    public bool IsWritten => History.Changes.End > _open;
+    public bool IsWritten => History.Changes.End > _pending;
 
     /// <summary>The bytes that count towards the store's size limit.</summary>
     public long Bytes => Keys.Bytes + ((long)Leases.Count * StoreLimits.LeaseBytes);
@@ -75,7 +75,7 @@ internal sealed class MvccStore
     /// <param name="lease">The ID of an existing lease, or 0.</param>
     public void Put(int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, int versionLimit)
     {
-        Save(number, key);
+        BeforeChange(number, key);
         if (Revision == 0)
         {
             PerKey.Put(key, wasPresent: number >= 0, lease);
@@ -101,7 +101,7 @@ internal sealed class MvccStore
     public void Delete(int number)
     {
         var key = Keys.KeyOf(number);
-        Save(number, key);
+        BeforeChange(number, key);
         if (Revision == 0)
         {
             PerKey.Delete(key);
@@ -109,7 +109,7 @@ internal sealed class MvccStore
 
         // A revision that exceeds the history's limit by itself will be compacted at once, so the rest of it is not
         // worth copying.
-        if (Revision > 0 && (_isUndoable || History.Changes.BytesFrom(_open) <= History.MaxBytes))
+        if (Revision > 0 && (_isUndoable || History.Changes.BytesFrom(_pending) <= History.MaxBytes))
         {
             var before = StateBeforeWrite(number);
             History.AddDeleted(
@@ -154,8 +154,8 @@ internal sealed class MvccStore
 
         RangeSnapshots.EndCommand(isCommitted: true);
         Revision += IsWritten ? 1 : 0;
-        History.Trim(_open);
-        _open = History.Changes.End;
+        History.Trim(_pending);
+        _pending = History.Changes.End;
     }
 
     /// <summary>Continues at a later revision, and compacts all before it. No write may be uncommitted.</summary>
@@ -164,7 +164,7 @@ internal sealed class MvccStore
         if (revision < Revision || IsWritten)
         {
             throw new InvariantException("the revision skips only forward, and only between writes",
-                $"it would go from {Revision} to {revision} with {History.Changes.End - _open} uncommitted changes");
+                $"it would go from {Revision} to {revision} with {History.Changes.End - _pending} uncommitted changes");
         }
 
         Revision = revision;
@@ -190,7 +190,7 @@ internal sealed class MvccStore
             History.NoteDeleted(key, versions.IsAbsent ? change : 0);
         }
 
-        History.Changes.Truncate(_open);
+        History.Changes.Truncate(_pending);
         RangeSnapshots.EndCommand(isCommitted: false);
         EndUndoable();
     }
@@ -216,7 +216,7 @@ internal sealed class MvccStore
         var number = Keys.Find(change.Key, out _);
         var added = History.Changes.Append(change.Revision, change.Key, change.After, change.Before,
             LastChangeOf(number, change.Key));
-        _open = History.Changes.End;
+        _pending = History.Changes.End;
         if (number >= 0)
         {
             Slots[number].LastChange = added;
@@ -264,7 +264,7 @@ internal sealed class MvccStore
         return number;
     }
 
-    private void Save(int number, ReadOnlySpan<byte> key)
+    private void BeforeChange(int number, ReadOnlySpan<byte> key)
     {
         RangeSnapshots.BeforeChange(number, key);
         if (!_isUndoable)
@@ -275,7 +275,7 @@ internal sealed class MvccStore
         var versions = number < 0 ? default : Keys.VersionsOf(number);
         var metadata = number < 0 ? default : Slots.Read(number).Written;
         var record = _undoRecords.Add(key, versions.Ring is { } ring ? new Versions(ring.Copy()) : versions);
-        _undo.Add(new Saved(record, metadata, LastChangeOf(number, key)));
+        _undo.Add(new UndoEntry(record, metadata, LastChangeOf(number, key)));
         _undoBytes += key.Length + versions.Size;
     }
 
@@ -296,5 +296,5 @@ internal sealed class MvccStore
         (_isUndoable, _undoBytes) = (false, 0);
     }
 
-    private readonly record struct Saved(uint Record, KeyMetadata Metadata, long LastChange);
+    private readonly record struct UndoEntry(uint Record, KeyMetadata Metadata, long LastChange);
 }

@@ -30,20 +30,20 @@ internal sealed class RangeSnapshot : IDisposable
     /// <summary>Copies made for the current command, which may still be undone.</summary>
     private readonly List<Copy> _uncommitted = [];
     private KeyRange _unread;
-    private long _left;
+    private long _keysLeft;
     private string? _failure;
 
     internal RangeSnapshot(MvccStore store, KeyRange range)
     {
         (_store, _unread) = (store, range);
-        (Revision, _left) = (store.Revision, RangeWalk.Count(store.Keys, range));
+        (Revision, _keysLeft) = (store.Revision, RangeWalk.Count(store.Keys, range));
     }
 
     /// <summary>The revision at which the range was captured.</summary>
     public long Revision { get; }
 
     /// <summary>Whether keys are left to read.</summary>
-    public bool HasMore => _left > 0;
+    public bool HasMore => _keysLeft > 0;
 
     internal long CopiedBytes { get; private set; }
 
@@ -73,7 +73,7 @@ internal sealed class RangeSnapshot : IDisposable
             }
         }
 
-        _left -= entries.Count;
+        _keysLeft -= entries.Count;
         return new RangeSnapshotPage(Revision, entries, isInOrder);
     }
 
@@ -120,7 +120,7 @@ internal sealed class RangeSnapshot : IDisposable
         var walk = new RangeWalk(_store, _unread, RangeWalk.Now);
         var hasCurrent = walk.TryNext(out var current);
         ReadOnlySpan<byte> last = default;
-        for (var visits = 0; entries.Count < _left && bytes > 0 && visits < MaxVisits; visits++)
+        for (var visits = 0; entries.Count < _keysLeft && bytes > 0 && visits < MaxVisits; visits++)
         {
             if (_copies.TryPeek(out _, out var copied)
                 && (!hasCurrent || copied.Span.SequenceCompareTo(current.KeyIn(_store)) <= 0))

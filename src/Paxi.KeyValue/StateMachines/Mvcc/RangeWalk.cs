@@ -36,10 +36,10 @@ internal struct RangeWalk
     public RangeWalk(MvccStore store, KeyRange range, long revision, bool descends = false)
     {
         (_store, _revision, _descends) = (store, revision, descends);
-        _nextPresent = Begin(store.Keys, range, out _present);
+        _nextPresent = StartWalk(store.Keys, range, out _present);
         if (revision != Now)
         {
-            _nextDeleted = Begin(store.History.Deleted, range, out _deleted);
+            _nextDeleted = StartWalk(store.History.Deleted, range, out _deleted);
         }
     }
 
@@ -85,7 +85,7 @@ internal struct RangeWalk
         (_store.Keys.KeyOf(_nextPresent).SequenceCompareTo(_store.History.Deleted.KeyOf(_nextDeleted)) < 0)
         != _descends;
 
-    private readonly int Begin(StoredKeys keys, KeyRange range, out KeyOrder.Walk walk)
+    private readonly int StartWalk(StoredKeys keys, KeyRange range, out KeyOrder.Walk walk)
     {
         if (range.IsSingle)
         {

@@ -3,7 +3,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Reads the snapshot of a key-value store.</summary>
+/// <summary>
+/// Reads the snapshot of a key-value store in parts, as they arrive. The first bytes select the format: plain,
+/// <see cref="MvccSnapshot"/> or <see cref="RetentionSnapshot"/>.
+/// </summary>
 /// <param name="maxVersions">How many versions of a key are kept.</param>
 /// <param name="take">
 /// Receives the keys, the MVCC state if revisions are enabled, and the retention, once all is read.
@@ -17,16 +20,16 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
     private Retention? _retention;
 
     /// <summary>How many keys are left to read, or null before the first item.</summary>
-    private long? _left;
+    private long? _keysLeft;
 
     /// <summary>The key whose versions are being read. Otherwise empty.</summary>
     private readonly WireWriter _key = new(KeyValueLimits.MaxLargeKeyBytes);
-    private int _last = -1;
+    private int _lastKey = -1;
 
     /// <summary>Reads the rest of the snapshot if it has the mark of a store with revisions.</summary>
     private MvccSnapshotReader? _mvcc;
 
-    protected override bool IsComplete => _mvcc?.IsComplete ?? _left == 0;
+    protected override bool IsComplete => _mvcc?.IsComplete ?? _keysLeft == 0;
 
     /// <summary>With a retention record all versions are kept, because a trim may still be in progress.</summary>
     private int RetainedVersions => _retention is null ? maxVersions : int.MaxValue;
@@ -40,7 +43,7 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
             return _mvcc.TryItem(reader);
         }
 
-        if (_left is null)
+        if (_keysLeft is null)
         {
             return TryBegin(reader);
         }
@@ -50,9 +53,9 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
             return false;
         }
 
-        _last = _keys.Add(_key.WrittenSpan, _versions.Versions);
+        _lastKey = _keys.Add(_key.WrittenSpan, _versions.Versions);
         _key.Clear();
-        _left--;
+        _keysLeft--;
         return true;
     }
 
@@ -79,8 +82,8 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
         }
 
         reader.Position = start;
-        _left = reader.TryVarInt(out var count) ? count : null;
-        return _left is not null;
+        _keysLeft = reader.TryVarInt(out var count) ? count : null;
+        return _keysLeft is not null;
     }
 
     private bool TryForm(PartReader reader)
@@ -111,7 +114,8 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
         }
 
         // No key is empty, so the first one is above the empty one as well.
-        if (key.SequenceCompareTo(_last < 0 ? default : _keys.KeyOf(_last)) <= 0 || !Limits.AllowsBytesOf(key))
+        if (key.SequenceCompareTo(_lastKey < 0 ? default : _keys.KeyOf(_lastKey)) <= 0
+            || !Limits.AllowsBytesOf(key))
         {
             throw new WireFormatException("a snapshot's keys are UTF-8 within the limit and ascend");
         }

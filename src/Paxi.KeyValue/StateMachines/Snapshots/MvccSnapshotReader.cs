@@ -18,15 +18,15 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
     private MvccStore? _store;
 
     /// <summary>How many leases and keys are left, or null before their count is read.</summary>
-    private long? _leases;
-    private long? _keys;
-    private long _changes;
+    private long? _leasesLeft;
+    private long? _keysLeft;
+    private long _changesLeft;
 
     private long? _lastLease;
     private int _lastKey = -1;
     private long _lastRevision;
 
-    public bool IsComplete => _keys == 0 && _changes == 0;
+    public bool IsComplete => _keysLeft == 0 && _changesLeft == 0;
 
     public MvccStore Store => _store!;
 
@@ -43,10 +43,10 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
         var isRead = this switch
         {
             { _store: null } => TryHead(reader),
-            { _leases: null } => TryCount(reader, out _leases),
-            { _leases: > 0 } => TryLease(reader),
-            { _keys: null } => TryCount(reader, out _keys),
-            { _keys: > 0 } => TryKey(reader),
+            { _leasesLeft: null } => TryCount(reader, out _leasesLeft),
+            { _leasesLeft: > 0 } => TryLease(reader),
+            { _keysLeft: null } => TryCount(reader, out _keysLeft),
+            { _keysLeft: > 0 } => TryKey(reader),
             _ => TryChange(reader),
         };
         reader.Position = isRead ? reader.Position : start;
@@ -69,7 +69,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
 
     private bool IsKey(ReadOnlySpan<byte> key) => !key.IsEmpty && limits.AllowsBytesOf(key);
 
-    private static bool AreUpTo(in KeyMetadata metadata, long revision) =>
+    private static bool IsValidAt(in KeyMetadata metadata, long revision) =>
         metadata.Create >= 1 && metadata.Create <= metadata.Mod && metadata.Mod <= revision
         && metadata.Version is >= 1 and <= MaxNumber;
 
@@ -91,7 +91,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
         if (!(reader.TryVarInt(out var revision) && reader.TryVarInt(out var oldest)
             && reader.TryVarInt(out var historyBytes)
             && reader.TryVarInt(out var tick) && reader.TryVarInt(out var clock) && reader.TryVarInt(out var idCounter)
-            && reader.TryVarInt(out _changes)))
+            && reader.TryVarInt(out _changesLeft)))
         {
             return false;
         }
@@ -130,7 +130,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
             "the times of a lease are within their ranges");
         Store.Leases.Add(lease);
         _lastLease = lease.Id;
-        _leases--;
+        _leasesLeft--;
         return true;
     }
 
@@ -145,7 +145,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
         _metadata = new KeyMetadata(create, mod, version, (long)lease);
         Require(IsKey(key) && (_lastKey < 0 || key.SequenceCompareTo(Store.Keys.KeyOf(_lastKey)) > 0),
             "the keys are UTF-8 and ascend");
-        Require(AreUpTo(_metadata, Store.Revision), "the revisions of a key are in order");
+        Require(IsValidAt(_metadata, Store.Revision), "the revisions of a key are in order");
         Require(lease == 0 || Store.Leases.Find(_metadata.Lease) >= 0, "the lease of a key is there");
         _key.Raw(key);
         return true;
@@ -165,7 +165,7 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
         }
 
         _key.Clear();
-        _keys--;
+        _keysLeft--;
         return true;
     }
 
@@ -180,13 +180,13 @@ internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
         var (revision, after, before) = (change.Revision, change.After.Metadata, change.Before.Metadata);
         Require(IsKey(change.Key) && revision >= _lastRevision && revision <= Store.Revision,
             "the changes are of keys, and in order");
-        Require((after.Version == 0 ? before.Version > 0 : AreUpTo(after, revision))
-            && (before.Version == 0 || AreUpTo(before, revision)),
+        Require((after.Version == 0 ? before.Version > 0 : IsValidAt(after, revision))
+            && (before.Version == 0 || IsValidAt(before, revision)),
             "the revisions of a change are in order");
         Store.Restore(change);
         Require(Store.History.Changes.Bytes <= Store.History.MaxBytes, "the history is within its bound");
         _lastRevision = revision;
-        _changes--;
+        _changesLeft--;
         return true;
     }
 }
