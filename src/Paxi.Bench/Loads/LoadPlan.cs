@@ -1,5 +1,6 @@
 namespace Paxi.Bench.Loads;
 
+/// <summary>The clients, rate and durations with which <see cref="LoadLoop"/> runs a load.</summary>
 /// <param name="Clients">The number of clients, which also limits an open loop's operations in flight.</param>
 /// <param name="WarmUp">The duration of the unmeasured load before the window.</param>
 /// <param name="Time">The length of the measurement window.</param>

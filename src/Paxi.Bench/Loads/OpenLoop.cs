@@ -119,6 +119,7 @@ internal sealed class OpenLoop
         Interlocked.Decrement(ref _outstanding);
     }
 
+    /// <summary>One client, with the scheduled start of its current operation.</summary>
     private sealed class Slot(OpenLoop loop, ClientWorkload workload, int client) : IThreadPoolWorkItem
     {
         public ClientWorkload Workload { get; } = workload;

@@ -13,6 +13,7 @@ internal enum LoadOutcome : byte
     Unknown,
 }
 
+/// <summary>What a driver reports for one operation.</summary>
 /// <param name="Value">The value read, or the value that a write replaced; null if absent or not reported.</param>
 /// <param name="Error">Why the operation did not succeed, in one line.</param>
 /// <param name="Parts">The result of each part of a transaction; null for other operations.</param>

@@ -28,7 +28,7 @@ internal readonly record struct Recovery(double? Seconds, double? Lowest, double
         long At(int index) => index < ticks.Count ? ticks[index] : 0;
 
         var before = Enumerable.Range(0, first).TakeLast((int)(SecondsBefore / tick)).Select(At).Order().ToArray();
-        var usual = before.Length == 0 ? 0 : before[before.Length / 2];
+        var baseline = before.Length == 0 ? 0 : before[before.Length / 2];
         var (silent, longest, lowest) = (0, 0, long.MaxValue);
         for (var index = first; index < end; index++)
         {
@@ -37,21 +37,24 @@ internal readonly record struct Recovery(double? Seconds, double? Lowest, double
             lowest = Math.Min(lowest, At(index));
         }
 
-        if (usual == 0)
+        if (baseline == 0)
         {
             return new Recovery(null, null, longest * tick);
         }
 
-        return new Recovery(BackAt(At, first, end, (int)(SecondsSteady / tick), Back * usual) is { } back ? (back - first) * tick : null,
-            lowest == long.MaxValue ? null : (double)lowest / usual, longest * tick);
+        return new Recovery(
+            FirstRecoveredTick(At, first, end, (int)(SecondsSteady / tick), Back * baseline) is { } back
+                ? (back - first) * tick
+                : null,
+            lowest == long.MaxValue ? null : (double)lowest / baseline, longest * tick);
     }
 
-    private static int? BackAt(Func<int, long> at, int first, int end, int steady, double enough)
+    private static int? FirstRecoveredTick(Func<int, long> at, int first, int end, int steadyTicks, double threshold)
     {
-        for (var index = first; index + steady <= end; index++)
+        for (var index = first; index + steadyTicks <= end; index++)
         {
             // The first tick must reach the threshold too, so that the end of an outage does not count as recovered.
-            if (at(index) >= enough && Enumerable.Range(index, steady).Average(at) >= enough)
+            if (at(index) >= threshold && Enumerable.Range(index, steadyTicks).Average(at) >= threshold)
             {
                 return index;
             }

@@ -80,7 +80,7 @@ internal static class ReportWriter
         using (var json = new Utf8JsonWriter(buffer))
         {
             json.WriteStartObject();
-            WriteAgreed(json, report);
+            WriteStableProperties(json, report);
             json.WriteStartObject("details");
             WriteDetails(json, report);
             json.WriteEndObject();
@@ -102,7 +102,7 @@ internal static class ReportWriter
             + $"{busiest.Bytes / report.Seconds / 1e6:0.00} MB/s";
     }
 
-    private static void WriteAgreed(Utf8JsonWriter json, LoadReport report)
+    private static void WriteStableProperties(Utf8JsonWriter json, LoadReport report)
     {
         json.WriteString("algorithm", report.Algorithm);
         json.WriteNumber("replicas", report.Replicas);

@@ -43,7 +43,7 @@ internal sealed record LatencyCurve(string Name, double ServiceTime, double Netw
         }
 
         // Assume that the highest measured throughput is close to the capacity.
-        var service = 1000 * Saturated / points[^1].Rate;
+        var service = 1000 * PeakUtilization / points[^1].Rate;
         var network = points[0].Latency - service - Queueing.MD1(points[0].Rate, service);
         return new LatencyCurve(name, service, Math.Max(0, network));
     }
@@ -62,8 +62,8 @@ internal sealed record LatencyCurve(string Name, double ServiceTime, double Netw
         for (var index = 0; index < count; index++)
         {
             // The spare capacity falls by a constant factor from point to point.
-            var rest = (1 - lowest) * Math.Pow(0.002 / (1 - lowest), (double)index / (count - 1));
-            var rate = (1 - rest) * Capacity;
+            var spareCapacity = (1 - lowest) * Math.Pow(0.002 / (1 - lowest), (double)index / (count - 1));
+            var rate = (1 - spareCapacity) * Capacity;
             var latency = At(rate);
             points.Add(new CurvePoint(rate, latency));
             if (latency > limit)
@@ -75,5 +75,5 @@ internal sealed record LatencyCurve(string Name, double ServiceTime, double Netw
         return points;
     }
 
-    private const double Saturated = 0.95;
+    private const double PeakUtilization = 0.95;
 }

@@ -17,7 +17,7 @@ internal sealed class PaxiRegionStore : IRegionStore
     /// Replica 1.1 is the first to stand for election, so zone 1 is put into the leader's region. The other replicas
     /// get this setting, so that they do not overtake it while it starts.
     /// </summary>
-    private const string Follower = "paxi.election-timeout = 10s";
+    private const string FollowerSettings = "paxi.election-timeout = 10s";
 
     private readonly LocalCluster _cluster;
     private readonly ActorSystem _system;
@@ -41,7 +41,7 @@ internal sealed class PaxiRegionStore : IRegionStore
         foreach (var replica in settings.Replicas)
         {
             var port = network.Expose(replica.Remote.Port!.Value, RegionOf(replica.Id));
-            var role = system == RegionSystem.Paxos && replica.Id.Zone != 1 ? Follower : "";
+            var role = system == RegionSystem.Paxos && replica.Id.Zone != 1 ? FollowerSettings : "";
             File.WriteAllText(FileOf(replica.Id), FormattableString.Invariant(
                 $"{File.ReadAllText(path)}\n{role}\nakka.remote.dot-netty.tcp.port = {port}\n"));
         }
@@ -70,7 +70,7 @@ internal sealed class PaxiRegionStore : IRegionStore
 
     public Task<BenchException> Death => _cluster.Death;
 
-    /// <summary>Does nothing, because <see cref="Follower"/> places the leader at startup.</summary>
+    /// <summary>Does nothing, because <see cref="FollowerSettings"/> places the leader at startup.</summary>
     public Task MoveLeaderAsync(int zone, CancellationToken cancellation) => Task.CompletedTask;
 
     public async Task<int?> FindLeaderAsync(CancellationToken cancellation)
@@ -120,6 +120,7 @@ internal sealed class PaxiRegionStore : IRegionStore
 
     private int RegionOf(ReplicaId replica) => RegionOf(replica.Zone);
 
+    /// <summary>Zone 1 and the leader's region swap their numbers; all other zones equal their regions.</summary>
     private int RegionOf(int zone) => zone == 1 ? _leader : zone == _leader ? 1 : zone;
 
     private sealed class Contender(PaxiClient client) : IContender

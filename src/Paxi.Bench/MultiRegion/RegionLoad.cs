@@ -9,8 +9,9 @@ using Paxi.Bench.Workloads;
 namespace Paxi.Bench.MultiRegion;
 
 /// <summary>
-/// One load, with a separate set of keys and locks for each region. The locality is the probability that a client picks
-/// from its own region's set instead of another's. All systems get the same schedule of steps.
+/// The load of <c>paxi-bench regions</c> on one system at one locality. Each region has its own set of keys and locks,
+/// and the locality is the probability that a client picks from its own region's set instead of another's. A step is a
+/// write, a read, or a lock with its unlock. All systems get the same schedule of steps.
 /// </summary>
 /// <param name="clients">The clients of each region, from zone 1 on.</param>
 /// <param name="prefix">The prefix of all key and lock names.</param>

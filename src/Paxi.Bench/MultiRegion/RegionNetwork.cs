@@ -8,10 +8,10 @@ using Paxi.TestKit.Ports;
 namespace Paxi.Bench.MultiRegion;
 
 /// <summary>
-/// The network between the processes of one cluster. Each member advertises the port of a <see cref="DelayProxy"/>,
-/// which takes the delay from the region of the calling process. It never looks at the bytes, so it treats all
-/// products alike. This process counts as local everywhere, because its clients call only their own region, or
-/// use a <see cref="RegionTransport"/>.
+/// Emulates the delays between regions for the processes of one cluster on this machine. Each member advertises the
+/// port of a <see cref="DelayProxy"/>, which takes the delay from the region of the calling process. It never looks at
+/// the bytes, so it treats all products alike. This process counts as local everywhere, because its clients call only
+/// their own region, or use a <see cref="RegionTransport"/>.
 /// </summary>
 internal sealed class RegionNetwork(Regions regions) : IDisposable
 {

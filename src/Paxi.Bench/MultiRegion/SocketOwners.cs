@@ -12,6 +12,8 @@ internal static class SocketOwners
     public static int? Find(int fromPort, int toPort, IEnumerable<int> processes)
     {
         var (from, to) = (Hexadecimal(fromPort), Hexadecimal(toPort));
+
+        // In a row, field 1 is the local address, field 2 the remote one, and field 9 the inode of the socket.
         var socket = s_tables.Where(File.Exists).SelectMany(File.ReadLines)
             .Where(line => line.Contains(from, StringComparison.Ordinal))
             .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
@@ -19,12 +21,14 @@ internal static class SocketOwners
                 && fields[2].EndsWith(to, StringComparison.Ordinal) && fields[9] != "0")
             .Select(static fields => $"socket:[{fields[9]}]")
             .FirstOrDefault();
-        return socket is null ? null : processes.Cast<int?>().FirstOrDefault(process => Has(process!.Value, socket));
+        return socket is null
+            ? null
+            : processes.Cast<int?>().FirstOrDefault(process => OwnsSocket(process!.Value, socket));
     }
 
     private static string Hexadecimal(int port) => string.Create(CultureInfo.InvariantCulture, $":{port:X4}");
 
-    private static bool Has(int process, string socket)
+    private static bool OwnsSocket(int process, string socket)
     {
         try
         {

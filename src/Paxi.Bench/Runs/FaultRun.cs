@@ -12,14 +12,15 @@ namespace Paxi.Bench.Runs;
 /// <summary>Runs a fault script under load: kills and restarts processes, and injects link faults by REST.</summary>
 internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster cluster, ClusterRun run, string hotKey) : IFaultRun
 {
-    private const double MeasuredFromStart = 0.5;
+    /// <summary>A restart has no duration, so its mark in the results gets this one.</summary>
+    private const double RestartMarkSeconds = 0.5;
 
     /// <summary>Longer than an election or the start of a replica takes on a busy machine.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(15);
 
-    private readonly List<FaultMark> _done = [];
+    private readonly List<FaultMark> _injected = [];
 
-    /// <summary>For each kill, its index in <see cref="_done"/> and the killed replicas.</summary>
+    /// <summary>For each kill, its index in <see cref="_injected"/> and the killed replicas.</summary>
     private readonly List<(int Mark, ImmutableArray<ReplicaId> Ids)> _kills = [];
     private readonly SortedSet<ReplicaId> _killed = [];
 
@@ -53,10 +54,10 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
         var ticks = meter.PerTick();
         var end = meter.Length.TotalSeconds;
         var marks = new List<FaultMark>();
-        for (var index = 0; index < _done.Count; index++)
+        for (var index = 0; index < _injected.Count; index++)
         {
-            var mark = _done[index];
-            var until = index + 1 < _done.Count ? _done[index + 1].From : end;
+            var mark = _injected[index];
+            var until = index + 1 < _injected.Count ? _injected[index + 1].From : end;
             var found = Recovery.Of(ticks, LoadMeter.TickLength.TotalSeconds, mark.From, until);
             marks.Add(mark with { Recovery = found.Seconds, Lowest = found.Lowest, Silence = found.Silence });
         }
@@ -79,11 +80,15 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
         var named = string.Join(',', ids);
         var text = step.Target.Role is null ? step.ToString() : step.ToString().Replace(step.Target.Role, $"{step.Target.Role} {named}", StringComparison.Ordinal);
         // Record the fault before injecting it, because it affects the load immediately.
-        _done.Add(new FaultMark(at, step.For is { } time ? at + time.TotalSeconds : step.Kind == FaultKind.Restart ? at + MeasuredFromStart : null, text));
+        _injected.Add(new FaultMark(
+            at,
+            step.For is { } time ? at + time.TotalSeconds
+                : step.Kind == FaultKind.Restart ? at + RestartMarkSeconds : null,
+            text));
         switch (step.Kind)
         {
             case FaultKind.Kill:
-                _kills.Add((_done.Count - 1, ids));
+                _kills.Add((_injected.Count - 1, ids));
                 foreach (var id in ids)
                 {
                     await cluster.KillAsync(id);
@@ -120,7 +125,7 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
     {
         foreach (var (mark, ids) in _kills.Where(kill => !kill.Ids.Any(_killed.Contains)))
         {
-            _done[mark] = _done[mark] with { To = _done[mark].To ?? at };
+            _injected[mark] = _injected[mark] with { To = _injected[mark].To ?? at };
         }
     }
 

@@ -29,14 +29,14 @@ internal static class PartialResults
         }
     }
 
-    private static string Save(RunFolder folder, LoadMeter? meter, Action<string> leave, string why)
+    private static string Save(RunFolder folder, LoadMeter? meter, Action<string> leave, string reason)
     {
         if (meter is null or { From: long.MaxValue })
         {
             return $"this run measured nothing; the reason is recorded in {folder.Path}";
         }
 
-        leave(why);
+        leave(reason);
         return string.Create(CultureInfo.InvariantCulture,
             $"the results of the first {meter.Length.TotalSeconds:0.0} s are in {folder.Path}");
     }

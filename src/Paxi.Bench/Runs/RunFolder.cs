@@ -50,7 +50,7 @@ internal sealed class RunFolder
     {
         try
         {
-            var path = System.IO.Path.GetFullPath(given ?? Unused(command));
+            var path = System.IO.Path.GetFullPath(given ?? UnusedPath(command));
             Directory.CreateDirectory(path);
             var probe = System.IO.Path.Combine(path, ".writable");
             File.WriteAllText(probe, "");
@@ -145,7 +145,7 @@ internal sealed class RunFolder
         ticks.Select(static (count, tick) =>
             FormattableString.Invariant($"{tick * LoadMeter.TickLength.TotalSeconds:0.0},{count}\n")));
 
-    private static string Unused(string command)
+    private static string UnusedPath(string command)
     {
         var name = string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{command}");
         var path = System.IO.Path.Combine(DefaultParent, name);

@@ -23,9 +23,9 @@ internal sealed record SharedKeys(string Prefix)
     /// <param name="generator">A random number that is not negative.</param>
     public static LoadSpec ForGenerator(LoadSpec load, ReplicaId? replica, long generator)
     {
-        // Generators that read one file have the same seed.
-        var place = replica is { } id ? ((long)id.Zone << 47) | ((long)id.Node << 31) : 0;
-        var seed = load.Seed is { } given ? given ^ place : generator;
+        // Generators that read one file have the same seed, so the replica's ID is mixed into its upper bits.
+        var replicaBits = replica is { } id ? ((long)id.Zone << 47) | ((long)id.Node << 31) : 0;
+        var seed = load.Seed is { } given ? given ^ replicaBits : generator;
         return load with
         {
             Seed = seed,

@@ -8,9 +8,9 @@ using Paxi.Node.Etcd.Messages;
 namespace Paxi.Bench.Versus;
 
 /// <summary>
-/// Grants leases with one key each, renews each three times per TTL as etcd's clients do, evenly spread over time, and
-/// then lets them expire. A lease is due one TTL after its last successful renewal was sent. It has expired when a
-/// watcher sees the deletion of its key.
+/// Measures whether leases are kept alive and expire on time. It grants leases with one key each, renews each three
+/// times per TTL as etcd's clients do, evenly spread over time, and then lets them expire. A lease is due one TTL after
+/// its last successful renewal was sent. It has expired when a watcher sees the deletion of its key.
 /// </summary>
 internal sealed class LeasePart
 {
@@ -28,11 +28,12 @@ internal sealed class LeasePart
     private readonly long _start = Stopwatch.GetTimestamp();
 
     /// <summary>Indexed by lease ID, starting at 1.</summary>
-    private readonly Life[] _lives;
+    private readonly LeaseState[] _leases;
 
     private long _renewals, _reopened, _ended;
 
-    private LeasePart(VersusSpec spec, Session session) => (_spec, _session, _lives) = (spec, session, new Life[spec.Leases + 1]);
+    private LeasePart(VersusSpec spec, Session session) =>
+        (_spec, _session, _leases) = (spec, session, new LeaseState[spec.Leases + 1]);
 
     private double Now => Stopwatch.GetElapsedTime(_start).TotalSeconds;
 
@@ -80,7 +81,7 @@ internal sealed class LeasePart
             await renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var left = Now;
+        var renewalsEndedAt = Now;
         var timeout = Session.Timeout + TimeSpan.FromSeconds(_spec.LeaseTtl + (_spec.Leases / MinExpiriesPerSecond));
 
         // The machine is idle until the first expiry, which would hide a saturation after it.
@@ -88,8 +89,9 @@ internal sealed class LeasePart
         var cpu = CpuSample.Take();
         await Session.UntilAsync(
             () => !hasStarted || _ended >= _spec.Leases || watching.IsCompleted, timeout, cancellation);
-        double[] late = [.. _lives.Where(static life => life.Ended > 0).Select(life => life.Ended - life.Confirmed - _spec.LeaseTtl).Order()];
-        var lost = _lives.Count(life => life.IsRefused || (life.Ended > 0 && life.Ended < left));
+        double[] late = [.. _leases.Where(static lease => lease.Ended > 0)
+            .Select(lease => lease.Ended - lease.Confirmed - _spec.LeaseTtl).Order()];
+        var lost = _leases.Count(lease => lease.IsRefused || (lease.Ended > 0 && lease.Ended < renewalsEndedAt));
         return new Finding(
             system.Name, _spec.Leases, granted, renewals, _reopened, lost, keys, late.Count(static time => time < 0), _spec.Leases - late.Length,
             late.Length == 0
@@ -111,7 +113,7 @@ internal sealed class LeasePart
             throw new BenchException($"{system} did not grant lease {id} with a TTL of {_spec.LeaseTtl} s");
         }
 
-        Volatile.Write(ref _lives[id].Confirmed, sent);
+        Volatile.Write(ref _leases[id].Confirmed, sent);
         return await _session.PutAsync(client, Session.Key(Prefix, id), value, id) is not null
             ? true
             : throw new BenchException($"{system} did not store the key of lease {id}");
@@ -127,8 +129,8 @@ internal sealed class LeasePart
             for (; next < now * RenewalsPerTtl / _spec.LeaseTtl * _spec.Leases; next++)
             {
                 var id = 1 + (next % _spec.Leases);
-                ref var life = ref _lives[id];
-                if (life is { Confirmed: > 0, IsRefused: false, Awaits: null or { HasEnded: true } })
+                ref var lease = ref _leases[id];
+                if (lease is { Confirmed: > 0, IsRefused: false, Awaits: null or { HasEnded: true } })
                 {
                     due.Add(id);
                 }
@@ -146,7 +148,7 @@ internal sealed class LeasePart
 
                 foreach (var id in ids)
                 {
-                    (_lives[id].Sent, _lives[id].Awaits) = (now, stream);
+                    (_leases[id].Sent, _leases[id].Awaits) = (now, stream);
                 }
 
                 writes.Add(stream.SendAsync([.. ids]));
@@ -158,9 +160,9 @@ internal sealed class LeasePart
 
     private void RecordRenewal(LeaseTimeResponse answer)
     {
-        ref var life = ref _lives[answer.Id];
-        (life.Confirmed, life.IsRefused) = answer.Seconds > 0 ? (life.Sent, false) : (life.Confirmed, true);
-        life.Awaits = null;
+        ref var lease = ref _leases[answer.Id];
+        (lease.Confirmed, lease.IsRefused) = answer.Seconds > 0 ? (lease.Sent, false) : (lease.Confirmed, true);
+        lease.Awaits = null;
         Interlocked.Increment(ref _renewals);
     }
 
@@ -168,13 +170,13 @@ internal sealed class LeasePart
     {
         foreach (var change in response.Events)
         {
-            _lives[int.Parse(change.Kv.Key.Span[2..], CultureInfo.InvariantCulture)].Ended = Now;
+            _leases[int.Parse(change.Kv.Key.Span[2..], CultureInfo.InvariantCulture)].Ended = Now;
             Interlocked.Increment(ref _ended);
         }
     }
 
     /// <summary>The state of one lease. Times are seconds from the start, or 0 before the event.</summary>
-    private struct Life
+    private struct LeaseState
     {
         public double Sent;
         public double Confirmed;

@@ -10,8 +10,9 @@ using Paxi.Bench.Workloads;
 namespace Paxi.Bench.Versus;
 
 /// <summary>
-/// Clients read at a steady rate over a limited link, which is down for a moment. It measures what the client library
-/// adds to the backlog, so Paxi is called with its .NET client. No call is retried here.
+/// Measures how reads recover from a short network outage. Clients read at a steady rate over a link of limited
+/// bandwidth, which is down for a moment. The point is what the client library adds to the backlog, so Paxi is called
+/// with its .NET client. No call is retried here.
 /// </summary>
 internal static class OutagePart
 {

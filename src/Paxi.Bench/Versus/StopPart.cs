@@ -4,7 +4,7 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.Versus;
 
-/// <summary>Writes through the followers while the leader stops on SIGTERM.</summary>
+/// <summary>Measures how a graceful stop (SIGTERM) of the leader affects writes through the followers.</summary>
 internal static class StopPart
 {
     /// <summary>How long the load continues after the leader has exited and a later write has succeeded.</summary>

@@ -4,7 +4,10 @@ using Paxi.Bench.Measurement;
 
 namespace Paxi.Bench.Versus;
 
-/// <summary>Helpers for the benchmarks that measure the systems in alternating turns.</summary>
+/// <summary>
+/// Helpers for the benchmarks that measure the systems alternately. A turn is one measurement of one system, and a
+/// round has one turn of each system.
+/// </summary>
 internal static class Turns
 {
     /// <summary>Runs the rounds. Each starts with a different system, so that the order favors none.</summary>

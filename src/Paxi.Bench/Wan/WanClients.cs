@@ -7,7 +7,7 @@ using Paxi.TestKit.Simulation;
 
 namespace Paxi.Bench.Wan;
 
-/// <summary>The clients of a run: closed loops, or arrivals at a rate.</summary>
+/// <summary>The simulated clients of a WAN experiment: closed loops, or Poisson arrivals at a rate.</summary>
 internal sealed class WanClients
 {
     /// <summary>How long a client waits after an unsuccessful operation.</summary>
@@ -111,7 +111,7 @@ internal sealed class WanClients
         {
             InFlight--;
             client.InFlight--;
-            Note(client.Region, start, operation, reply);
+            RecordSample(client.Region, start, operation, reply);
             if (!isLoop)
             {
                 return;
@@ -128,7 +128,7 @@ internal sealed class WanClients
         });
     }
 
-    private void Note(int region, long start, LoadOperation operation, Reply reply)
+    private void RecordSample(int region, long start, LoadOperation operation, Reply reply)
     {
         var outcome = reply.Outcome switch
         {

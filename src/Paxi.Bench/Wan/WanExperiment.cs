@@ -78,7 +78,7 @@ internal sealed class WanExperiment : IDisposable
         _cluster.World.Advance(_settings.Rest);
         var load = new WanClients(_cluster, _settings, _samples);
         load.Begin();
-        Pass(_settings.WarmUp, progress, cancellation);
+        AdvanceTime(_settings.WarmUp, progress, cancellation);
         var before = Counters();
         var (beforeMessages, beforeBytes) = (_cluster.Network.Counters.Messages, _cluster.Network.Counters.Bytes);
         var faults = RunMeasured(progress, cancellation);
@@ -123,7 +123,7 @@ internal sealed class WanExperiment : IDisposable
                     CountOwners(now);
                 }
 
-                Pass(step, progress, cancellation);
+                AdvanceTime(step, progress, cancellation);
                 now += step;
             }
 
@@ -139,7 +139,7 @@ internal sealed class WanExperiment : IDisposable
     }
 
     /// <summary>Advances virtual time in steps of a second, to report progress and allow cancellation.</summary>
-    private void Pass(TimeSpan time, IProgress<double>? progress, CancellationToken cancellation)
+    private void AdvanceTime(TimeSpan time, IProgress<double>? progress, CancellationToken cancellation)
     {
         var end = _passed + time;
         do

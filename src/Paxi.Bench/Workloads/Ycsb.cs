@@ -7,7 +7,7 @@ namespace Paxi.Bench.Workloads;
 /// </summary>
 internal static class Ycsb
 {
-    private const double Constant = 0.99;
+    private const double ZipfExponent = 0.99;
     private const int RecordBytes = 1000;
 
     /// <summary>A to F.</summary>
@@ -19,7 +19,7 @@ internal static class Ycsb
         var core = new WorkloadSettings
         {
             Distribution = "zipfian",
-            ZipfianS = Constant,
+            ZipfianS = ZipfExponent,
             ZipfianV = 1,
             ValueBytes = RecordBytes,
             Preload = true,

@@ -9,8 +9,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.Abd;
 
 /// <summary>
-/// The paper's reader and writer, acting for the clients of this replica. An operation is in one of two phases. In each
-/// it waits in a queue, and then shares a round with other operations.
+/// Runs the reads and writes of this replica's clients on quorums, as the reader and writer of the ABD paper. An
+/// operation is in one of two phases. In each it waits in a queue, and then shares a round with other operations.
 /// <code>
 /// Write   Query --phase-1 quorum--> the client gets a higher version, and sends the write again with it
 ///         Propagation --phase-2 quorum--> done
@@ -33,9 +33,9 @@ internal sealed class OperationCoordinator(
     /// </summary>
     private const long MaxGenerationsAhead = 1_024;
 
-    private readonly int _index = context.Quorums.IndexOf(context.Self);
+    private readonly int _selfIndex = context.Quorums.IndexOf(context.Self);
     private readonly OverwrittenObjects _objects = new((IObjectStateMachine)context.StateMachine());
-    private readonly RequestDesk _desk = new(context, options.MaxWaiting, MaxRequestBytes);
+    private readonly RequestDesk _clients = new(context, options.MaxWaiting, MaxRequestBytes);
     private readonly RoundQueue<Operation> _toQuery = options.CreateAskingQueue<Operation>();
     private readonly RoundQueue<Operation> _toPropagate = options.CreateStoringQueue<Operation>();
 
@@ -51,16 +51,16 @@ internal sealed class OperationCoordinator(
         Refresh,
     }
 
-    public int OpenRequests => _desk.Open;
+    public int OpenRequests => _clients.Open;
 
     public void OnRequests(Batch batch)
     {
         var overdue = clock.MonotonicClock - options.MaxWait;
-        foreach (var request in _desk.Take(batch, isLate: _toQuery.Since < overdue || _toPropagate.Since < overdue))
+        foreach (var request in _clients.Take(batch, isLate: _toQuery.Since < overdue || _toPropagate.Since < overdue))
         {
             if (!_objects.TryFind(request.Body, out var key, out var isRead))
             {
-                _desk.Answer(request, CommandStatus.Invalid, _objects.Result);
+                _clients.Answer(request, CommandStatus.Invalid, _objects.Result);
             }
             else if (isRead || request.Given.IsEmpty)
             {
@@ -85,7 +85,7 @@ internal sealed class OperationCoordinator(
     /// <summary>Answers reads from this replica's registers, which may be stale.</summary>
     public void ReadLocally(Batch batch)
     {
-        foreach (var request in _desk.Take(batch))
+        foreach (var request in _clients.Take(batch))
         {
             if (_objects.TryFind(request.Body, out var key, out var isRead) && isRead)
             {
@@ -93,7 +93,7 @@ internal sealed class OperationCoordinator(
             }
             else
             {
-                _desk.Answer(request, CommandStatus.Invalid, "only a read can be answered by one replica alone");
+                _clients.Answer(request, CommandStatus.Invalid, "only a read can be answered by one replica alone");
             }
         }
     }
@@ -117,7 +117,7 @@ internal sealed class OperationCoordinator(
             role.Timers.StartSingleTimer(QueueDue.Instance, QueueDue.Instance, wait);
         }
 
-        _desk.Send();
+        _clients.Send();
     }
 
     /// <summary>Handles a member's first answer in an open round.</summary>
@@ -159,7 +159,7 @@ internal sealed class OperationCoordinator(
     private void BeginQuery(List<Operation> operations)
     {
         var generation = table.Generation;
-        var self = generation > 0 ? VoteSet.Empty.With(_index) : VoteSet.Empty;
+        var self = generation > 0 ? VoteSet.Empty.With(_selfIndex) : VoteSet.Empty;
         var known = new Register[operations.Count];
         for (var index = 0; index < known.Length; index++)
         {
@@ -190,7 +190,7 @@ internal sealed class OperationCoordinator(
             {
                 // The client keeps the version, so a retry at another replica is the same write.
                 BinaryPrimitives.WriteInt64LittleEndian(version, Generations.Next(found.Version, round.Generation));
-                _desk.Answer(operation.Request, CommandStatus.Continue, version);
+                _clients.Answer(operation.Request, CommandStatus.Continue, version);
             }
             else if (found.Command is null)
             {
@@ -214,7 +214,7 @@ internal sealed class OperationCoordinator(
     {
         if (!BinaryPrimitives.TryReadInt64LittleEndian(request.Given.Span, out var number) || number <= 0)
         {
-            _desk.Answer(request, CommandStatus.Invalid, "no replica has chosen this version");
+            _clients.Answer(request, CommandStatus.Invalid, "no replica has chosen this version");
             return;
         }
 
@@ -223,7 +223,7 @@ internal sealed class OperationCoordinator(
         if (generation > table.Generation + MaxGenerationsAhead)
         {
             // This replica may be new or far behind. Others may have stored the write, so it must not be refused.
-            _desk.Drop(request);
+            _clients.Drop(request);
             return;
         }
 
@@ -272,7 +272,7 @@ internal sealed class OperationCoordinator(
     }
 
     private bool IsPropagated(Operation operation, VoteSet holders) =>
-        context.Quorums.IsPhase2Quorum(holders) && (operation.Kind != Kind.Refresh || holders.Contains(_index));
+        context.Quorums.IsPhase2Quorum(holders) && (operation.Kind != Kind.Refresh || holders.Contains(_selfIndex));
 
     /// <summary>A member in that generation has refused the round, because one of its versions is too old.</summary>
     private void OnRefused(Operation operation, long generation)
@@ -284,7 +284,7 @@ internal sealed class OperationCoordinator(
         else if (Generations.IsRefused(operation.Generation, generation))
         {
             // The outcome is unknown: some members may have stored it in time.
-            _desk.Answer(operation.Request, CommandStatus.AlreadyAnswered, "");
+            _clients.Answer(operation.Request, CommandStatus.AlreadyAnswered, "");
         }
         else
         {
@@ -315,14 +315,14 @@ internal sealed class OperationCoordinator(
         else
         {
             _objects.TryFind(operation.Request.Body, out _, out _);
-            _desk.Answer(operation.Request, CommandStatus.Done, _objects.Result);
+            _clients.Answer(operation.Request, CommandStatus.Done, _objects.Result);
         }
     }
 
     private void AnswerRead(in ClientRequest request, in Register register)
     {
         var status = _objects.Read(register.Object, register.Command.GetValueOrDefault(), request.Body);
-        _desk.Answer(request, status, _objects.Result);
+        _clients.Answer(request, status, _objects.Result);
     }
 
     /// <summary>Drops a client's operation, because the client retries. A refresh is retried here.</summary>
@@ -334,7 +334,7 @@ internal sealed class OperationCoordinator(
         }
         else
         {
-            _desk.Drop(operation.Request);
+            _clients.Drop(operation.Request);
         }
     }
 

@@ -6,9 +6,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Abd;
 
 /// <summary>
-/// The durable registers and generation of one replica (see AbdMessages.cs). Each change has two steps: one method
-/// produces the journal writes, and another applies the change when they are durable. Until then, only the version of a
-/// pending write is known.
+/// The durable registers of one replica, and its generation: the counter that decides when tombstones may be removed
+/// (see AbdMessages.cs). Each change has two steps: one method produces the journal writes, and another applies the
+/// change when they are durable. Until then, only the version of a pending write is known.
 /// </summary>
 internal sealed class RegisterTable
 {
@@ -22,7 +22,7 @@ internal sealed class RegisterTable
     private const int RowBytes = 192;
 
     /// <summary>A key that sorts after every object key.</summary>
-    private static readonly byte[] End = [.. Enumerable.Repeat(byte.MaxValue, 4096)];
+    private static readonly byte[] AfterAllKeys = [.. Enumerable.Repeat(byte.MaxValue, 4096)];
 
     private static readonly byte[] GenerationKey = [0];
 
@@ -32,12 +32,12 @@ internal sealed class RegisterTable
     private readonly IJournalStore _store;
 
     /// <summary>The highest generation that is durable or being written.</summary>
-    private long _next;
+    private long _nextGeneration;
 
     public RegisterTable(IJournalStore store)
     {
         _store = store;
-        _next = Generation = FindGeneration(store);
+        _nextGeneration = Generation = FindGeneration(store);
         foreach (var (key, value) in store.Read(RegisterRows))
         {
             var reader = new WireReader(value);
@@ -82,16 +82,17 @@ internal sealed class RegisterTable
         _registers.Clear();
         _pending.Clear();
         _deleted.Clear();
-        (_next, Generation, Bytes) = (generation, 0, 0);
-        return [JournalWrite.DeleteRange(RegisterRows, default, End), JournalWrite.Put(StateRows, GenerationKey, JournalKey.Of(generation))];
+        (_nextGeneration, Generation, Bytes) = (generation, 0, 0);
+        return [JournalWrite.DeleteRange(RegisterRows, default, AfterAllKeys),
+            JournalWrite.Put(StateRows, GenerationKey, JournalKey.Of(generation))];
     }
 
     /// <summary>Adds a write that advances the generation, if needed. Call <see cref="Reach"/> afterwards.</summary>
     public void AdvanceGeneration(long generation, List<JournalWrite> writes)
     {
-        if (generation > _next && Generation > 0)
+        if (generation > _nextGeneration && Generation > 0)
         {
-            _next = generation;
+            _nextGeneration = generation;
             writes.Add(JournalWrite.Put(StateRows, GenerationKey, JournalKey.Of(generation)));
         }
     }
@@ -149,19 +150,19 @@ internal sealed class RegisterTable
     /// <summary>Adds the deletion of a tombstone that is still current. Call <see cref="Remove"/> afterwards.</summary>
     public bool Forget(in Register deleted, List<JournalWrite> writes)
     {
-        var isLast = IsLast(deleted);
-        if (isLast)
+        var isCurrent = IsCurrentTombstone(deleted);
+        if (isCurrent)
         {
             writes.Add(JournalWrite.Delete(RegisterRows, deleted.Object.Bytes));
         }
 
-        return isLast;
+        return isCurrent;
     }
 
     /// <summary>Applies a tombstone's durable deletion, unless a newer version has arrived meanwhile.</summary>
     public void Remove(in Register deleted)
     {
-        if (IsLast(deleted))
+        if (IsCurrentTombstone(deleted))
         {
             Bytes -= _registers.Remove(deleted.Object, out var last) ? RowBytes + last.Size : 0;
             _deleted.Remove(deleted.Object);
@@ -176,7 +177,9 @@ internal sealed class RegisterTable
         _store.ReadDurable(RegisterRows, after.GetValueOrDefault().Bytes)
             .Select(static row => (Name: new Register(new ObjectKey(row.Key), default, null), Read: row.Key.Length + row.Value.Length)).SkipWhile(row => row.Name.Object == after);
 
-    private bool IsLast(in Register deleted) => Find(deleted.Object) is { IsDeleted: true } last && last.Version == deleted.Version && !_pending.ContainsKey(deleted.Object);
+    private bool IsCurrentTombstone(in Register deleted) =>
+        Find(deleted.Object) is { IsDeleted: true } last && last.Version == deleted.Version
+        && !_pending.ContainsKey(deleted.Object);
 }
 
 /// <summary>Generations. The upper half of a version number is the generation in which it was chosen.</summary>

@@ -9,9 +9,10 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.Abd;
 
 /// <summary>
-/// The paper's replica: it answers queries from its registers, and stores the versions that are propagated to it. The
-/// paper's readers and writers (<see cref="OperationCoordinator"/>) and the <see cref="TombstoneCollector"/> run in the
-/// same mailbox. The replica's state is the durable generation of its <see cref="RegisterTable"/>:
+/// The storage side of ABD: it answers queries from its registers, and stores the versions that are propagated to it.
+/// The paper's readers and writers (<see cref="OperationCoordinator"/>) and the <see cref="TombstoneCollector"/> run in
+/// the same mailbox. The replica's state is the durable generation of its <see cref="RegisterTable"/>, a counter that
+/// the replicas advance together in order to remove tombstones (see AbdMessages.cs):
 /// <code>
 /// New (generation 0)       --first epoch, or Admit--------------------------> Voting
 /// Voting (generation g)    --a message or a version of a later generation---> Voting in that generation
@@ -21,11 +22,11 @@ namespace Paxi.Protocols.Abd;
 /// </summary>
 internal sealed class RegistersActor : RoleActor
 {
-    /// <summary>The most names in one message to a new voter.</summary>
-    private const int MaxNames = 1_000;
+    /// <summary>The most keys in one message to a new voter.</summary>
+    private const int MaxKeys = 1_000;
 
-    /// <summary>The most bytes of those names, not counting the last one.</summary>
-    private const int MaxNameBytes = 256 << 10;
+    /// <summary>The most bytes of those keys, not counting the last one.</summary>
+    private const int MaxKeyBytes = 256 << 10;
 
     /// <summary>The most bytes that are read from the disk for that message. Nobody is answered meanwhile.</summary>
     private const int MaxReadBytes = 8 << 20;
@@ -76,8 +77,8 @@ internal sealed class RegistersActor : RoleActor
     {
         switch (message)
         {
-            case AbdMessage peers:
-                OnPeerMessage(peers);
+            case AbdMessage fromPeer:
+                OnPeerMessage(fromPeer);
                 break;
             case Persisted persisted:
                 OnPersisted(persisted.Token);
@@ -299,7 +300,7 @@ internal sealed class RegistersActor : RoleActor
         {
             names.Add(name);
             (nameBytes, readBytes) = (nameBytes + name.Size, readBytes + read);
-            if (names.Count == MaxNames || nameBytes > MaxNameBytes || readBytes > MaxReadBytes)
+            if (names.Count == MaxKeys || nameBytes > MaxKeyBytes || readBytes > MaxReadBytes)
             {
                 break;
             }

@@ -17,25 +17,25 @@ internal sealed class SyncActor : RoleActor
     private readonly ReplicaContext _context;
     private readonly AbdOptions _options;
     private readonly RoundTable _rounds;
-    private readonly QuorumSystem _old;
-    private bool _hasStarted;
+    private readonly QuorumSystem _oldQuorums;
+    private bool _hasGeneration;
 
     /// <summary>The last key that was listed; null before the first page.</summary>
-    private ObjectKey? _after;
-    private bool _isLast;
-    private long _objects;
+    private ObjectKey? _lastKey;
+    private bool _isLastPage;
+    private long _objectCount;
     private bool _isSynced;
 
     public SyncActor(ReplicaContext context, AbdOptions options)
     {
-        (_context, _options, _old) = (context, options, context.OldQuorums);
+        (_context, _options, _oldQuorums) = (context, options, context.OldQuorums);
         _rounds = new RoundTable(context, this, AbdProtocol.Sync, options.RetransmitInterval, options.WaitTimeout);
-        _hasStarted = RegisterTable.FindGeneration(context.Store) > 0;
+        _hasGeneration = RegisterTable.FindGeneration(context.Store) > 0;
     }
 
     /// <summary>Whether this replica is or becomes a voter. A cluster's first start has nothing to copy.</summary>
     private bool IsNeeded =>
-        _context.Epoch.Voters.Contains(_context.Self) && (_hasStarted || _context.Epoch.Number > 1);
+        _context.Epoch.Voters.Contains(_context.Self) && (_hasGeneration || _context.Epoch.Number > 1);
 
     public static Props Props(ReplicaContext context, AbdOptions options) => Akka.Actor.Props.Create(() => new SyncActor(context, options));
 
@@ -50,14 +50,14 @@ internal sealed class SyncActor : RoleActor
                 OnListed(round, listed);
                 break;
             case Refreshed when _context.Epoch.IsJoint:
-                GoOn();
+                NextPageOrFinish();
                 break;
             case Refreshed:
                 // No membership change waits for this copy, so it pauses to leave capacity for clients.
                 Timers.StartSingleTimer(NextDue.Instance, NextDue.Instance, _options.RetransmitInterval);
                 break;
             case NextDue:
-                GoOn();
+                NextPageOrFinish();
                 break;
             case RoundsDue:
                 if (_rounds.Repeat().Count > 0)
@@ -75,35 +75,39 @@ internal sealed class SyncActor : RoleActor
     }
 
     protected override RoleStatus Status() =>
-        StatusOf(AbdProtocol.Sync, ("synced", _isSynced ? "yes" : "no"), ("read", _objects));
+        StatusOf(AbdProtocol.Sync, ("synced", _isSynced ? "yes" : "no"), ("read", _objectCount));
 
     /// <summary>Requests the next page of keys from the old voters.</summary>
     private void AskForObjects()
     {
         var others = VoteSet.All(_context.Members.Length);
-        foreach (var member in _old.Members)
+        foreach (var member in _oldQuorums.Members)
         {
             others = others.Without(_context.Quorums.IndexOf(member));
         }
 
-        _rounds.Begin(new ListRound(new List(_context.Self, _rounds.Next(), 0, _after is { } after ? [new Register(after, default, null)] : [])) { Answered = others });
+        _rounds.Begin(new ListRound(new List(
+            _context.Self, _rounds.Next(), 0, _lastKey is { } after ? [new Register(after, default, null)] : []))
+        {
+            Answered = others,
+        });
     }
 
     private void OnListed(ListRound round, Listed listed)
     {
-        if (!_hasStarted && listed.Generation > 0)
+        if (!_hasGeneration && listed.Generation > 0)
         {
             Begin(listed.Generation);
         }
 
-        round.Take(_old.IndexOf(listed.From), listed.Registers);
-        if (!_old.IsPhase1Quorum(round.Listed))
+        round.AddPage(_oldQuorums.IndexOf(listed.From), listed.Registers);
+        if (!_oldQuorums.IsPhase1Quorum(round.Listed))
         {
             return;
         }
 
         _rounds.End(round);
-        if (!_hasStarted)
+        if (!_hasGeneration)
         {
             // No member of the quorum has a generation, so nothing was ever stored.
             Begin(1);
@@ -111,20 +115,20 @@ internal sealed class SyncActor : RoleActor
 
         // A sender may have more keys after its page, so the union is complete only up to the lowest last key.
         Register[] objects = [.. round.Objects.Where(key => round.End is not { } end || key <= end).Select(static key => new Register(key, default, null))];
-        (_after, _isLast, _objects) = (round.End, round.End is null, _objects + objects.Length);
+        (_lastKey, _isLastPage, _objectCount) = (round.End, round.End is null, _objectCount + objects.Length);
         if (objects.Length > 0)
         {
             _context.Role(AbdProtocol.Registers).Tell(new Refresh(objects), Self);
         }
         else
         {
-            GoOn();
+            NextPageOrFinish();
         }
     }
 
-    private void GoOn()
+    private void NextPageOrFinish()
     {
-        if (!_isLast)
+        if (!_isLastPage)
         {
             AskForObjects();
             return;
@@ -139,7 +143,7 @@ internal sealed class SyncActor : RoleActor
 
     private void Begin(long generation)
     {
-        _hasStarted = true;
+        _hasGeneration = true;
         _context.Role(AbdProtocol.Registers).Tell(new Admit(generation), Self);
     }
 
@@ -158,7 +162,7 @@ internal sealed class SyncActor : RoleActor
         /// <summary>The lowest last key of all pages; null if all pages were empty.</summary>
         public ObjectKey? End { get; private set; }
 
-        public void Take(int member, IReadOnlyList<Register> registers)
+        public void AddPage(int member, IReadOnlyList<Register> registers)
         {
             Listed = Listed.With(member);
             Objects.UnionWith(registers.Select(static register => register.Object));

@@ -5,7 +5,8 @@ using Paxi.Actors.Rounds;
 namespace Paxi.Protocols.Abd;
 
 /// <summary>
-/// Makes all members forget deletions, once no earlier version of those objects can be stored any more.
+/// Removes the tombstones of deleted objects from all members, once no earlier version of those objects can be stored
+/// any more. It ensures that by advancing the members' "generation" counter, which makes them refuse old versions.
 /// <c>AbdMessages.cs</c> has the safety argument. All members must answer each step.
 /// <code>
 /// Idle          --timer, and there are tombstones--> Replicating

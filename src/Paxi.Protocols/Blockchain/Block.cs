@@ -41,10 +41,10 @@ internal sealed record Block(
     /// <summary>Tries nonces until one meets the target: 2^bits of them on average.</summary>
     public static Block Mine(BlockId parent, ReplicaId miner, byte bits, IReadOnlyList<Request> requests)
     {
-        var content = Content(parent, miner, bits, requests);
+        var content = HashContent(parent, miner, bits, requests);
         for (var nonce = 0L; ; nonce++)
         {
-            if (Try(content, nonce, parent, bits) is { } id)
+            if (TryNonce(content, nonce, parent, bits) is { } id)
             {
                 return new Block(id, parent, miner, bits, nonce, requests);
             }
@@ -61,11 +61,11 @@ internal sealed record Block(
 
     /// <summary>Whether the block's hash, height and work are correct, and its requests are well formed.</summary>
     public bool IsValid(int minBits) => Bits >= minBits && Bits <= MaxBits
-        && Try(Content(Parent, Miner, Bits, Requests), Nonce, Parent, Bits) == Id
+        && TryNonce(HashContent(Parent, Miner, Bits, Requests), Nonce, Parent, Bits) == Id
         && Requests.All(static request => BatchReader.TryValidateBlocks(request.Batch, out _));
 
     /// <summary>Hashes everything except the nonce once, so that the cost of an attempt is constant.</summary>
-    private static UInt128 Content(BlockId parent, ReplicaId miner, byte bits, IReadOnlyList<Request> requests)
+    private static UInt128 HashContent(BlockId parent, ReplicaId miner, byte bits, IReadOnlyList<Request> requests)
     {
         var writer = new WireWriter();
         writer.Id(parent);
@@ -79,8 +79,9 @@ internal sealed record Block(
         return HashOf(writer.WrittenSpan);
     }
 
-    private static BlockId? Try(UInt128 content, long nonce, BlockId parent, byte bits)
+    private static BlockId? TryNonce(UInt128 content, long nonce, BlockId parent, byte bits)
     {
+        // The header is the 16-byte hash of the content, followed by the 8-byte nonce.
         Span<byte> header = stackalloc byte[24];
         BinaryPrimitives.WriteUInt128BigEndian(header, content);
         BinaryPrimitives.WriteInt64BigEndian(header[16..], nonce);

@@ -88,7 +88,7 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
                 OrphanBytes -= block.Size;
             }
 
-            if (hasParent && !Repeats(block))
+            if (hasParent && !RepeatsRequest(block))
             {
                 _blocks.Add(block.Id, block);
                 Bytes += block.Size;
@@ -119,22 +119,22 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
         return Remove(block => !kept.Contains(block.Id));
     }
 
-    private bool Repeats(Block block) => block.Requests.Count > 0
+    private bool RepeatsRequest(Block block) => block.Requests.Count > 0
         && !block.Requests.Select(static request => request.Hash).All(Requests(block.Parent).Add);
 
-    private List<Block> Remove(Func<Block, bool> goes)
+    private List<Block> Remove(Func<Block, bool> shouldRemove)
     {
-        var gone = new List<Block>();
+        var removed = new List<Block>();
         foreach (var block in _blocks.Values.ToArray())
         {
-            if (goes(block))
+            if (shouldRemove(block))
             {
                 _blocks.Remove(block.Id);
                 Bytes -= block.Size;
-                gone.Add(block);
+                removed.Add(block);
             }
         }
 
-        return gone;
+        return removed;
     }
 }

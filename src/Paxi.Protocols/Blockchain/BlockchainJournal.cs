@@ -18,7 +18,7 @@ internal static class BlockchainJournal
     public const byte VoteTable = 6;
 
     /// <summary>The IDs of final blocks are kept for at least this many heights, and at most twice as many.</summary>
-    private const int Remembered = 1 << 16;
+    private const int RetainedHeights = 1 << 16;
 
     public static JournalWrite Put(Block block) =>
         JournalWrite.Put(BlockTable, Bytes(block.Id), new WireWriter().Block(block).WrittenMemory);
@@ -31,8 +31,8 @@ internal static class BlockchainJournal
     public static JournalWrite Final(BlockId id) => JournalWrite.Put(FinalTable, JournalKey.Of(id.Height), Bytes(id));
 
     /// <summary>The writes that delete old IDs when the final height advances.</summary>
-    public static JournalWrite[] Forget(long from, long to) => from / Remembered == to / Remembered ? []
-        : [JournalWrite.DeleteRange(FinalTable, JournalKey.Of(0), JournalKey.Of(to - Remembered + 1))];
+    public static JournalWrite[] Forget(long from, long to) => from / RetainedHeights == to / RetainedHeights ? []
+        : [JournalWrite.DeleteRange(FinalTable, JournalKey.Of(0), JournalKey.Of(to - RetainedHeights + 1))];
 
     public static BlockId ReadFinal(IJournalStore store) => store.Read(FinalTable).Select(ReadId).LastOrDefault();
 

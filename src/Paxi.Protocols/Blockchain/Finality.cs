@@ -3,7 +3,8 @@ using Paxi.Actors.Quorums;
 namespace Paxi.Protocols.Blockchain;
 
 /// <summary>
-/// Makes deep blocks (see BlockchainMessages.cs) final, without a leader or a clock. In each round a replica
+/// Makes blocks final by voting, without a leader or a clock, so that a partition cannot undo them. A block is "deep"
+/// when it has enough confirmations (see BlockchainMessages.cs). In each round a replica
 /// <list type="number">
 /// <item>prevotes the highest deep block of its best chain, or its lock if that is higher;</item>
 /// <item>with the prevotes of a majority, precommits the highest block that a majority has prevoted;</item>
@@ -34,8 +35,8 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
     /// </summary>
     public void Rebase()
     {
-        BlockId? Kept(BlockId? vote) => vote is { } id && !tree.Has(id) ? tree.Root : vote;
-        Own = new Votes(Own.Round, Kept(Own.Lock)!.Value, Kept(Own.Prevote), Kept(Own.Precommit));
+        BlockId? Rebased(BlockId? vote) => vote is { } id && !tree.Has(id) ? tree.Root : vote;
+        Own = new Votes(Own.Round, Rebased(Own.Lock)!.Value, Rebased(Own.Prevote), Rebased(Own.Precommit));
     }
 
     /// <summary>Step 1, if this replica has a reason to open the round or another one has opened it.</summary>
@@ -56,7 +57,7 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
     /// <summary>Step 2.</summary>
     public void Precommit()
     {
-        if (Own is { Prevote: not null, Precommit: null } && Count(static votes => votes.Prevote) is { } count)
+        if (Own is { Prevote: not null, Precommit: null } && Tally(static votes => votes.Prevote) is { } count)
         {
             Own = Own with { Precommit = count.Agreed };
         }
@@ -67,7 +68,7 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
     public BlockId Conclude()
     {
         var final = tree.Root;
-        if (Count(static votes => votes.Precommit) is { } count)
+        if (Tally(static votes => votes.Precommit) is { } count)
         {
             (final, Own) = (count.Agreed, new Votes(Own.Round + 1, count.Highest));
         }
@@ -79,7 +80,7 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
                 final = view.Final;
             }
 
-            if (view?.Votes.Round > Own.Round && Find(view.Votes.Lock) is { } locked)
+            if (view?.Votes.Round > Own.Round && CountableVote(view.Votes.Lock) is { } locked)
             {
                 Own = new Votes(view.Votes.Round, locked);
             }
@@ -89,11 +90,11 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
     }
 
     /// <summary>A vote counts only if its chain is stored here, so a majority stores each final block.</summary>
-    private BlockId? Find(BlockId? vote) =>
+    private BlockId? CountableVote(BlockId? vote) =>
         vote is not { } id ? null : id.Height <= tree.Root.Height ? tree.Root : tree.Has(id) ? id : null;
 
     /// <summary>Counts this round's prevotes or precommits; null unless a majority has voted.</summary>
-    private (BlockId Agreed, BlockId Highest)? Count(Func<Votes, BlockId?> kind)
+    private (BlockId Agreed, BlockId Highest)? Tally(Func<Votes, BlockId?> kind)
     {
         Span<BlockId?> votes = stackalloc BlockId?[_views.Length];
         var (voters, highest) = (VoteSet.Empty, tree.Root);
@@ -102,7 +103,7 @@ internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes store
             // A vote that was rebased must not be mistaken for one that was cast, so the voter's root must be final
             // here.
             votes[member] = _views[member] is { } view && view.Votes.Round == Own.Round
-                && view.Final.Height <= tree.Root.Height ? Find(kind(view.Votes)) : null;
+                && view.Final.Height <= tree.Root.Height ? CountableVote(kind(view.Votes)) : null;
             if (votes[member] is { } vote)
             {
                 (voters, highest) = (voters.With(member), vote.Height > highest.Height ? vote : highest);

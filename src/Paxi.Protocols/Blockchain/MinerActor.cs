@@ -11,7 +11,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.Blockchain;
 
 /// <summary>
-/// A node of the network. The handlers follow the steps of Nakamoto's section 5; then come finality and catching up.
+/// A replica of the proof-of-work chain: it mines blocks, and follows the heaviest chain. The handlers follow the steps
+/// of Nakamoto's section 5; then come finality and catching up.
 /// <code>
 /// Following     --a peer's final block is beyond the tree (Behind)--> Catching up
 /// Catching up   --the log or the tree has reached that block--------> Following

@@ -18,7 +18,7 @@ internal sealed class Mining(
     /// <summary>A chain with this many bytes above the last final block gets no more requests.</summary>
     public const int MaxOpenBytes = 8 << 20;
 
-    /// <summary>Neither does a chain with this many overdue blocks.</summary>
+    /// <summary>Neither does a chain with this many overdue blocks: confirmed ones that still wait for votes.</summary>
     private const int MaxOverdue = 64;
 
     /// <summary>The difficulty rises by one bit for this many overdue blocks.</summary>

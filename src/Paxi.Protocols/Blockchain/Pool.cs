@@ -45,10 +45,10 @@ internal sealed class Pool
     /// <returns>The removed requests.</returns>
     public List<Request> Remove(Predicate<Request> goes)
     {
-        var gone = _requests.FindAll(goes);
-        gone.ForEach(request => _isAsked.Remove(request.Hash));
+        var removed = _requests.FindAll(goes);
+        removed.ForEach(request => _isAsked.Remove(request.Hash));
         _requests.RemoveAll(request => !_isAsked.ContainsKey(request.Hash));
         Bytes = _requests.Sum(static request => request.SizeHint);
-        return gone;
+        return removed;
     }
 }

@@ -28,7 +28,7 @@ namespace Paxi.Protocols.Chain;
 internal sealed class ChainActor : RoleActor
 {
     /// <summary>A query that was forwarded this often comes from a tail without a lease, and needs a slot.</summary>
-    private const int HopsToLog = 2;
+    private const int HopsBeforeLogRead = 2;
 
     /// <summary>The most bytes of updates that one retransmission sends.</summary>
     private const long MaxResentBytes = 1 << 20;
@@ -68,7 +68,7 @@ internal sealed class ChainActor : RoleActor
     /// Every slot up to this one is durable here, with the decided update or with the head's update of this epoch. It
     /// never decreases.
     /// </summary>
-    private long _held;
+    private long _durableTo;
 
     /// <summary>The slot of the epoch's start marker, or 0 while it is unknown.</summary>
     private long _startSlot;
@@ -98,7 +98,7 @@ internal sealed class ChainActor : RoleActor
         _rejoin = _position < 0 ? new Rejoin(context, options, _chain, round) : null;
 
         _log = LogKeeper.Open(context, options.Log);
-        _held = _log.Decided;
+        _durableTo = _log.Decided;
         _isFirstStartInEpoch = context.IsNextEpoch || _log.Last == 0;
     }
 
@@ -285,21 +285,21 @@ internal sealed class ChainActor : RoleActor
     private void Propagate()
     {
         var durable = _log.Durable;
-        _held = Math.Max(_held, Math.Min(_log.Decided, durable));
-        while (_held < durable && _log.TryGet(_held + 1, out var entry) && entry.Ballot == _ballot)
+        _durableTo = Math.Max(_durableTo, Math.Min(_log.Decided, durable));
+        while (_durableTo < durable && _log.TryGet(_durableTo + 1, out var entry) && entry.Ballot == _ballot)
         {
-            _held++;
+            _durableTo++;
             _context.Observer.Accepted(_self, "", entry.Slot, entry.Ballot, entry.Batch);
             Forward(entry);
         }
 
-        if (IsTail && _held > _log.Decided)
+        if (IsTail && _durableTo > _log.Decided)
         {
-            Decide(_held);
+            Decide(_durableTo);
             Acknowledge();
         }
 
-        if (!_isSynced && _position >= 0 && _startSlot > 0 && _held >= _startSlot)
+        if (!_isSynced && _position >= 0 && _startSlot > 0 && _durableTo >= _startSlot)
         {
             ReportSynced();
         }
@@ -311,11 +311,11 @@ internal sealed class ChainActor : RoleActor
     /// <summary>Keeps the Update Propagation Invariant: a server's history is a prefix of its predecessor's.</summary>
     private void Forward(LogEntry entry)
     {
-        if (entry.Slot > _held || entry.Ballot != _ballot)
+        if (entry.Slot > _durableTo || entry.Ballot != _ballot)
         {
             throw new InvariantException(
                 "a server forwards only durable updates of its epoch",
-                $"slot {entry.Slot} has ballot {entry.Ballot}, and it holds {_held} slots in ballot {_ballot}");
+                $"slot {entry.Slot} has ballot {entry.Ballot}, and it holds {_durableTo} slots in ballot {_ballot}");
         }
 
         if (Successor is { } successor)
@@ -343,7 +343,7 @@ internal sealed class ChainActor : RoleActor
     /// </summary>
     private void OnAcknowledged(long decided, ReplicaId from)
     {
-        Decide(Math.Min(decided, _held));
+        Decide(Math.Min(decided, _durableTo));
         if (decided > _log.Decided)
         {
             Learner.Tell(new CommitSeen(decided, from), Self);
@@ -353,10 +353,10 @@ internal sealed class ChainActor : RoleActor
     /// <summary>Gives the learner the slots up to this one.</summary>
     private void Decide(long slot)
     {
-        if (slot > _held)
+        if (slot > _durableTo)
         {
             throw new InvariantException(
-                "a server decides only updates that it holds", $"it holds {_held} slots and would decide {slot}");
+                "a server decides only updates that it holds", $"it holds {_durableTo} slots and would decide {slot}");
         }
 
         while (_log.Decided < slot && _log.TryGet(_log.Decided + 1, out var entry))
@@ -389,7 +389,7 @@ internal sealed class ChainActor : RoleActor
                 Refuse(queries, RefusalReason.Overloaded, null);
             }
         }
-        else if (IsTail || hops >= HopsToLog)
+        else if (IsTail || hops >= HopsBeforeLogRead)
         {
             SubmitToHead(queries);
         }
@@ -538,9 +538,9 @@ internal sealed class ChainActor : RoleActor
 
         _gathering?.AskRemaining();
         SendProgress();
-        if (_resends.OnTick(_log.Decided, _held, Now) && !IsTail)
+        if (_resends.OnTick(_log.Decided, _durableTo, Now) && !IsTail)
         {
-            foreach (var entry in _log.Read(_log.Decided + 1, _held, MaxResentBytes))
+            foreach (var entry in _log.Read(_log.Decided + 1, _durableTo, MaxResentBytes))
             {
                 _resentCount++;
                 Forward(entry);
@@ -569,7 +569,7 @@ internal sealed class ChainActor : RoleActor
         (StatusKeys.ChainPosition, _position < 0 ? "left out" : IsHead ? "head" : IsTail ? "tail" : "middle"),
         ("chain", string.Join(' ', _chain)),
         ("ballot", _ballot),
-        ("held", _held),
+        ("held", _durableTo),
         ("decided", _log.Decided),
         ("last", _log.Last),
         ("truncated", _log.Truncated),

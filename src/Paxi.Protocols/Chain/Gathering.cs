@@ -6,9 +6,10 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.Chain;
 
 /// <summary>
-/// The state of a head in an epoch in which no server is known to have every decided update. At least one of the
-/// servers took part in each decision, and none accepts messages of earlier epochs any more. This is therefore phase 1
-/// of Paxos with all servers as the quorum: in each slot, only the entry with the highest ballot may be decided.
+/// Collects the undecided log entries of all servers for a new head, when no server is known to have every decided
+/// update. At least one of the servers took part in each decision, and none accepts messages of earlier epochs any
+/// more. This is therefore phase 1 of Paxos with all servers as the quorum: in each slot, only the entry with the
+/// highest ballot may be decided.
 /// </summary>
 /// <param name="others">The other servers, in the order of the chain.</param>
 internal sealed class Gathering(ReplicaContext context, ImmutableArray<ReplicaId> others)

@@ -5,8 +5,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.Chain;
 
 /// <summary>
-/// The state of a server that is left out of the chain. It polls the chain for the last decided slot, and its learner
-/// fetches the log. It must be close behind before it extends the chain, because every update then waits for it.
+/// Decides when a server outside the chain has caught up enough to join it. The server polls the chain for the last
+/// decided slot, and its learner fetches the log. It must be close behind before it extends the chain, because every
+/// update then waits for it.
 /// </summary>
 /// <param name="lastRound">Polls are numbered from the next number on.</param>
 internal sealed class Rejoin(

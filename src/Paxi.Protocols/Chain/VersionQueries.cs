@@ -6,8 +6,9 @@ using Paxi.Protocols.Common;
 namespace Paxi.Protocols.Chain;
 
 /// <summary>
-/// CRAQ's reads of dirty objects (section 2.3). They wait while a version query asks the tail for its last decided
-/// slot. They never wait for an update, because this server has everything that the tail has.
+/// Holds CRAQ's reads of dirty objects, which have an update that may be undecided (section 2.3). The reads wait while
+/// a version query asks the tail for its last decided slot. They never wait for an update, because this server has
+/// everything that the tail has.
 /// </summary>
 /// <param name="lastRound">Version queries are numbered from the next number on.</param>
 internal sealed class VersionQueries(ReplicaContext context, ChainOptions options, ReplicaId tail, long lastRound)

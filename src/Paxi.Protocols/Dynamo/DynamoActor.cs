@@ -38,7 +38,7 @@ internal sealed class DynamoActor : RoleActor
     private readonly RequestCoordinator _coordinator;
     private readonly ReplicaSynchronizer _synchronizer;
     private readonly RingChange _ringChange;
-    private readonly Outbox _fetched;
+    private readonly Outbox _fetchReplies;
 
     public DynamoActor(ReplicaContext context, DynamoOptions options)
     {
@@ -51,7 +51,7 @@ internal sealed class DynamoActor : RoleActor
             context, options, _placement, _table, _writes, _peers, Context.System.Clock());
         _synchronizer = new ReplicaSynchronizer(context, options, _placement, _table, _writes, _peers, this);
         _ringChange = new RingChange(context, options, _placement, _table, _peers, _synchronizer);
-        _fetched = new Outbox(context.Links, options.MaxBatchBytes, entries => new Fetched(context.Self, entries));
+        _fetchReplies = new Outbox(context.Links, options.MaxBatchBytes, entries => new Fetched(context.Self, entries));
     }
 
     public static Props Props(ReplicaContext context, DynamoOptions options) =>
@@ -68,7 +68,7 @@ internal sealed class DynamoActor : RoleActor
                 // Only silence makes the other nodes choose a stand-in.
                 break;
             case DynamoMessage question:
-                OnQuestion(question);
+                OnPeerRequest(question);
                 break;
             case Persisted { Token: WriteQueue.Syncing synced }:
                 _writes.OnDurable(synced);
@@ -140,7 +140,7 @@ internal sealed class DynamoActor : RoleActor
         }
     }
 
-    private void OnQuestion(DynamoMessage question)
+    private void OnPeerRequest(DynamoMessage question)
     {
         var (self, from) = (_context.Self, question.From);
         switch (question)
@@ -194,11 +194,11 @@ internal sealed class DynamoActor : RoleActor
             if (bytes + answer.Size <= MaxFetchedBytes)
             {
                 bytes += answer.Size;
-                _fetched.Add(fetch.From, answer);
+                _fetchReplies.Add(fetch.From, answer);
             }
         }
 
-        _fetched.Send();
+        _fetchReplies.Send();
     }
 
     private void OnTransfer(Transfer transfer)

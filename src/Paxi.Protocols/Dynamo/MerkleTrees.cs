@@ -3,9 +3,10 @@ using Paxi.Protocols.Common;
 namespace Paxi.Protocols.Dynamo;
 
 /// <summary>
-/// A Merkle tree of the durable rows for each partition (Dynamo, section 4.7), with a root, 16 branches and 256 leaves.
-/// A node's number is a 1 bit followed by the common prefix of its keys' hashes. Its digest is the sum of its
-/// children's digests, so a write updates three numbers, and no tree is ever rebuilt.
+/// Lets two replicas find the rows in which they differ (Dynamo, section 4.7). Each partition has a Merkle tree of its
+/// durable rows, with a root, 16 branches and 256 leaves. A node's number is a 1 bit followed by the common prefix of
+/// its keys' hashes. Its digest is the sum of its children's digests, so a write updates three numbers, and no tree is
+/// ever rebuilt.
 /// </summary>
 internal sealed class MerkleTrees
 {
@@ -36,8 +37,8 @@ internal sealed class MerkleTrees
     /// <param name="after">The row's new versions; null if it is removed.</param>
     public void Change(Row row, Versions? before, Versions? after)
     {
-        ulong Share(Versions? versions) => versions is null ? 0 : StableHash.Mix(row.Hash ^ versions.Digest.Bits);
-        var (sum, count) = (Share(after) - Share(before), (after is null ? 0 : 1) - (before is null ? 0 : 1));
+        ulong RowDigest(Versions? versions) => versions is null ? 0 : StableHash.Mix(row.Hash ^ versions.Digest.Bits);
+        var (sum, count) = (RowDigest(after) - RowDigest(before), (after is null ? 0 : 1) - (before is null ? 0 : 1));
         var leaf = (1 << LeafBits) | (int)(row.Hash >> (64 - LeafBits));
         for (var number = leaf; number >= Ring.Partitions; number >>= LevelBits)
         {

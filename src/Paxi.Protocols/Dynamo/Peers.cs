@@ -21,8 +21,8 @@ internal sealed class Peers(ReplicaContext context)
     /// </summary>
     private readonly double[] _slack = new double[context.Members.Length];
 
-    private readonly int[] _ticks = new int[context.Members.Length];
-    private VoteSet _owing;
+    private readonly int[] _silentTicks = new int[context.Members.Length];
+    private VoteSet _awaitingReply;
 
     /// <summary>The members that have timed out. The next nodes on the ring stand in for them.</summary>
     public VoteSet Suspected { get; private set; }
@@ -30,19 +30,22 @@ internal sealed class Peers(ReplicaContext context)
     /// <summary>The members that have been silent so long that a membership change does not wait for them.</summary>
     public VoteSet Gone { get; private set; }
 
-    public void Expect(int member) => _owing = _owing.With(member);
+    public void Expect(int member) => _awaitingReply = _awaitingReply.With(member);
 
     public void Answered(int member)
     {
-        _slack[member] = Gone.Contains(member) ? 0 : Math.Clamp(_ticks[member] - 1, _slack[member], MaxSlack);
-        (_ticks[member], _owing, Suspected, Gone) = (0, _owing.Without(member), Suspected.Without(member), Gone.Without(member));
+        _slack[member] = Gone.Contains(member) ? 0 : Math.Clamp(_silentTicks[member] - 1, _slack[member], MaxSlack);
+        (_silentTicks[member], _awaitingReply, Suspected, Gone) =
+            (0, _awaitingReply.Without(member), Suspected.Without(member), Gone.Without(member));
     }
 
     public void Tick()
     {
-        foreach (var member in _owing)
+        foreach (var member in _awaitingReply)
         {
-            var ticks = _ticks[member] = Math.Min(_ticks[member], TicksToGiveUp) + 1;
+            var ticks = _silentTicks[member] = Math.Min(_silentTicks[member], TicksToGiveUp) + 1;
+
+            // The slack decays slowly, so that one late reply does not lengthen the timeout forever.
             _slack[member] *= 0.995;
             Suspected = ticks > TicksToSuspect + _slack[member] ? Suspected.With(member) : Suspected;
             Gone = ticks > TicksToGiveUp ? Gone.With(member) : Gone;

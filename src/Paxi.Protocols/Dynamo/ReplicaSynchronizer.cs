@@ -30,19 +30,19 @@ internal sealed class ReplicaSynchronizer(
     private VoteSet _pushing;
 
     /// <summary>The members that have refused a push since the last <see cref="BeginRepairs"/>.</summary>
-    private VoteSet _full;
+    private VoteSet _refusing;
 
     /// <summary>The member whose turn it was last to compare Merkle trees.</summary>
-    private int _turn = Math.Max(0, placement.Self);
+    private int _lastCompared = Math.Max(0, placement.Self);
 
     /// <summary>The members whose turn has come, and whose push has not begun.</summary>
     private VoteSet _due;
 
     public long TransferCount { get; private set; }
 
-    public bool CanPushTo(int member) => !_pushing.Union(_full).Contains(member);
+    public bool CanPushTo(int member) => !_pushing.Union(_refusing).Contains(member);
 
-    public bool HasPushed(int partition, int member) => Pushed(partition, member) > 0;
+    public bool HasPushed(int partition, int member) => PushedUpTo(partition, member) > 0;
 
     /// <summary>Hands hints to all healthy owners, and compares trees with the next member in turn.</summary>
     public void BeginRepairs()
@@ -53,7 +53,7 @@ internal sealed class ReplicaSynchronizer(
             peers.Expect(member);
         }
 
-        _full = VoteSet.Empty;
+        _refusing = VoteSet.Empty;
         int[] partitions = [.. table.Trees.Partitions];
         AdvanceTurn(partitions);
         foreach (var member in _members.Except(_pushing).Except(peers.Suspected))
@@ -80,7 +80,7 @@ internal sealed class ReplicaSynchronizer(
             }
             else
             {
-                push.AddHints(partition, Pushed(partition, member));
+                push.AddHints(partition, PushedUpTo(partition, member));
             }
         }
 
@@ -102,7 +102,7 @@ internal sealed class ReplicaSynchronizer(
         }
         else
         {
-            _full = _full.With(round.Member);
+            _refusing = _refusing.With(round.Member);
         }
     }
 
@@ -122,10 +122,10 @@ internal sealed class ReplicaSynchronizer(
             .Aggregate(VoteSet.Empty, (all, own) => all.Union(placement.Owners(own).Without(placement.Self)));
         for (var left = context.Members.Length; left > 0; left--)
         {
-            _turn = (_turn + 1) % context.Members.Length;
-            if (sharing.Contains(_turn))
+            _lastCompared = (_lastCompared + 1) % context.Members.Length;
+            if (sharing.Contains(_lastCompared))
             {
-                _due = _due.With(_turn);
+                _due = _due.With(_lastCompared);
                 break;
             }
         }
@@ -134,9 +134,9 @@ internal sealed class ReplicaSynchronizer(
     private bool NeedsPush(int partition, int member) => placement.Owners(partition).Contains(member)
         && (placement.IsOwn(partition)
             ? _due.Contains(member)
-            : Pushed(partition, member) < table.LastChangeOf(partition));
+            : PushedUpTo(partition, member) < table.LastChangeOf(partition));
 
-    private long Pushed(int partition, int member) => _pushed.GetValueOrDefault((partition, member));
+    private long PushedUpTo(int partition, int member) => _pushed.GetValueOrDefault((partition, member));
 
     private void Continue(Push push, int member)
     {
@@ -161,7 +161,7 @@ internal sealed class ReplicaSynchronizer(
             var atAllOwners = _pushed[(partition, member)] = push.Covers;
             foreach (var owner in placement.Owners(partition))
             {
-                atAllOwners = Math.Min(atAllOwners, Pushed(partition, owner));
+                atAllOwners = Math.Min(atAllOwners, PushedUpTo(partition, owner));
             }
 
             if (atAllOwners > 0 && !placement.IsOwn(partition))

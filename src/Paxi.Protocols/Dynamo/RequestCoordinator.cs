@@ -33,7 +33,7 @@ internal sealed class RequestCoordinator
     private readonly Peers _peers;
     private readonly ITimeProvider _clock;
     private readonly OverwrittenObjects _objects;
-    private readonly RequestDesk _desk;
+    private readonly RequestDesk _clients;
 
     /// <summary>The last request number. It starts at random, so that no reply from before a restart matches.</summary>
     private long _lastRequest;
@@ -51,7 +51,7 @@ internal sealed class RequestCoordinator
         (_context, _options, _placement, _table) = (context, options, placement, table);
         (_writes, _peers, _clock) = (writes, peers, clock);
         _objects = new OverwrittenObjects((IObjectStateMachine)context.StateMachine());
-        _desk = new RequestDesk(context, options.MaxWaiting, MaxRequestBytes);
+        _clients = new RequestDesk(context, options.MaxWaiting, MaxRequestBytes);
         var random = context.Random(DynamoProtocol.Registers);
         (_lastRequest, _lastWriter) = (random.NextInt64(1L << 48), (uint)random.NextInt64(1L << 32));
         Quorums = new SloppyQuorums(context, options, placement, peers, clock, Answer, Abandon);
@@ -59,18 +59,18 @@ internal sealed class RequestCoordinator
 
     public SloppyQuorums Quorums { get; }
 
-    public int OpenRequests => _desk.Open;
+    public int OpenRequests => _clients.Open;
 
     /// <param name="propose">Null for reads that one replica may answer.</param>
     public void OnRequests(Batch batch, Propose? propose)
     {
         List<(QuorumRequest Request, string Context)>? withContexts = null;
-        foreach (var client in _desk.Take(batch, isLate: Quorums.IsFull))
+        foreach (var client in _clients.Take(batch, isLate: Quorums.IsFull))
         {
             var isWrapped = SiblingsCodec.TrySplit(client.Body, out var context, out var command);
             if (!_objects.TryFind(command, out var key, out var isRead))
             {
-                _desk.Answer(client, CommandStatus.Invalid, _objects.Result);
+                _clients.Answer(client, CommandStatus.Invalid, _objects.Result);
                 continue;
             }
 
@@ -85,7 +85,7 @@ internal sealed class RequestCoordinator
             }
             else if (propose is null || (isWrapped && context is null))
             {
-                _desk.Answer(client, CommandStatus.Invalid, "a write was sent as a read");
+                _clients.Answer(client, CommandStatus.Invalid, "a write was sent as a read");
             }
             else if (context is null)
             {
@@ -109,7 +109,7 @@ internal sealed class RequestCoordinator
     public void Flush()
     {
         Quorums.Flush();
-        _desk.Send();
+        _clients.Send();
     }
 
     private void PutWithContexts(List<(QuorumRequest Request, string Context)> puts, Propose propose)
@@ -120,13 +120,13 @@ internal sealed class RequestCoordinator
         {
             if (propose.Hops < GatewayActor.MaxHops - 1 && FindOtherCoordinator(request.Partition) is { } owner)
             {
-                _desk.Drop(request.Client);
+                _clients.Drop(request.Client);
                 _peers.Expect(owner);
                 forwarded.Add((owner, request.Client));
             }
             else if (WriteLocally(request, context, changes) is { } refusal)
             {
-                _desk.Answer(request.Client, CommandStatus.Invalid, refusal);
+                _clients.Answer(request.Client, CommandStatus.Invalid, refusal);
             }
             else
             {
@@ -241,7 +241,7 @@ internal sealed class RequestCoordinator
         {
             _context.Observer.Serves(_context.Self, NameOf(request), request.Versions.Siblings[0].Dot.Version);
             _objects.TryFind(request.Command, out _, out _);
-            _desk.Answer(request.Client, CommandStatus.Done, _objects.Result);
+            _clients.Answer(request.Client, CommandStatus.Done, _objects.Result);
         }
         else if (request.WantsSiblings)
         {
@@ -250,7 +250,7 @@ internal sealed class RequestCoordinator
         else
         {
             var status = _objects.Read(request.Key, request.Versions.Winner, request.Command);
-            _desk.Answer(request.Client, status, _objects.Result);
+            _clients.Answer(request.Client, status, _objects.Result);
         }
     }
 
@@ -262,7 +262,7 @@ internal sealed class RequestCoordinator
         {
             if (_objects.Read(request.Key, sibling.Command, request.Command) != CommandStatus.Done)
             {
-                _desk.Answer(request.Client, CommandStatus.Invalid, _objects.Result);
+                _clients.Answer(request.Client, CommandStatus.Invalid, _objects.Result);
                 return;
             }
 
@@ -270,11 +270,11 @@ internal sealed class RequestCoordinator
         }
 
         _context.Observer.Shows(_context.Self, NameOf(request), request.Versions.Names, context);
-        _desk.Answer(request.Client, CommandStatus.Done, result.WrittenSpan);
+        _clients.Answer(request.Client, CommandStatus.Done, result.WrittenSpan);
     }
 
     /// <summary>The request has timed out. Some nodes may have stored it, so it gets no answer.</summary>
-    private void Abandon(QuorumRequest request) => _desk.Drop(request.Client);
+    private void Abandon(QuorumRequest request) => _clients.Drop(request.Client);
 
     private string NameOf(QuorumRequest request) => _context.Observer.LogOf(request.Key);
 }

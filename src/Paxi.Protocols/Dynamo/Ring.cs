@@ -13,22 +13,23 @@ internal class Ring
 {
     public const int Partitions = 256;
 
+    /// <summary>The top 8 bits of a 64-bit hash select one of the 256 partitions.</summary>
     private const int PartitionShift = 56;
 
     private readonly ulong[] _points;
-    private readonly ReplicaId[] _standing;
+    private readonly ReplicaId[] _voterAtPoint;
 
     public Ring(ImmutableArray<ReplicaId> voters, int virtualNodes)
     {
         Voters = voters.Length;
-        (_points, _standing) = (new ulong[Voters * virtualNodes], new ReplicaId[Voters * virtualNodes]);
+        (_points, _voterAtPoint) = (new ulong[Voters * virtualNodes], new ReplicaId[Voters * virtualNodes]);
         for (var index = 0; index < _points.Length; index++)
         {
-            _standing[index] = voters[index / virtualNodes];
-            _points[index] = StableHash.Mix(((ulong)_standing[index].Packed << 32) | (uint)(index % virtualNodes));
+            _voterAtPoint[index] = voters[index / virtualNodes];
+            _points[index] = StableHash.Mix(((ulong)_voterAtPoint[index].Packed << 32) | (uint)(index % virtualNodes));
         }
 
-        Array.Sort(_points, _standing);
+        Array.Sort(_points, _voterAtPoint);
     }
 
     public int Voters { get; }
@@ -40,14 +41,16 @@ internal class Ring
     /// <summary>All voters in clockwise order, but with one voter of every zone before any zone's second.</summary>
     public virtual ReplicaId[] PreferenceList(int partition)
     {
-        ReplicaId[] met = [.. Clockwise(partition).Distinct().Take(Voters)];
-        return [.. met.OrderBy(voter => met.TakeWhile(other => other != voter).Count(other => other.Zone == voter.Zone))];
+        ReplicaId[] clockwise = [.. Clockwise(partition).Distinct().Take(Voters)];
+        return [.. clockwise.OrderBy(voter =>
+            clockwise.TakeWhile(other => other != voter).Count(other => other.Zone == voter.Zone))];
     }
 
     /// <summary>The voters of all virtual nodes, clockwise from the start of the partition.</summary>
     protected IEnumerable<ReplicaId> Clockwise(int partition)
     {
         var found = Array.BinarySearch(_points, (ulong)partition << PartitionShift);
-        return Enumerable.Range(found < 0 ? ~found : found, _points.Length).Select(at => _standing[at % _points.Length]);
+        return Enumerable.Range(found < 0 ? ~found : found, _points.Length)
+            .Select(at => _voterAtPoint[at % _points.Length]);
     }
 }

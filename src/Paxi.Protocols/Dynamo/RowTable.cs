@@ -50,7 +50,7 @@ internal sealed class RowTable
     private readonly Placement _placement;
     private readonly long _maxHintBytes;
     private readonly Dictionary<ObjectKey, Row> _rows = [];
-    private readonly long[] _changed = new long[Ring.Partitions];
+    private readonly long[] _lastChangeByPartition = new long[Ring.Partitions];
 
     public RowTable(ReplicaContext context, Placement placement, long maxHintBytes)
     {
@@ -98,7 +98,7 @@ internal sealed class RowTable
     public Versions Durable(ObjectKey key) => Find(key)?.Durable ?? Versions.None;
 
     /// <summary>The highest <see cref="Row.Changed"/> in the partition.</summary>
-    public long LastChangeOf(int partition) => _changed[partition];
+    public long LastChangeOf(int partition) => _lastChangeByPartition[partition];
 
     public bool HasRoomFor(ObjectKey key) => HintBytes < _maxHintBytes || _placement.IsOwn(Ring.PartitionOf(key));
 
@@ -146,7 +146,7 @@ internal sealed class RowTable
         {
             changes.Writes.Add(JournalWrite.Delete(Table, row.Key.Bytes));
             _rows.Remove(row.Key);
-            Count(row, -1);
+            UpdateTotals(row, -1);
             SetDurable(row, null);
         }
     }
@@ -155,7 +155,7 @@ internal sealed class RowTable
     {
         if (_rows.TryGetValue(key, out var row))
         {
-            Count(row, -1);
+            UpdateTotals(row, -1);
         }
         else
         {
@@ -163,7 +163,7 @@ internal sealed class RowTable
         }
 
         (row.Latest, row.Writer) = (versions, writer);
-        Count(row, 1);
+        UpdateTotals(row, 1);
         return row;
     }
 
@@ -171,14 +171,14 @@ internal sealed class RowTable
     {
         Trees.Change(row, row.Durable, versions);
         row.Durable = versions;
-        _changed[row.Partition] = row.Changed = ++Changed;
+        _lastChangeByPartition[row.Partition] = row.Changed = ++Changed;
         if (_context.Observer.NamesLogs)
         {
             _context.Observer.Holds(_context.Self, row.Key.ToString(), versions?.Names ?? []);
         }
     }
 
-    private void Count(Row row, int sign)
+    private void UpdateTotals(Row row, int sign)
     {
         var bytes = sign * (RowBytes + row.Key.Length + row.Latest.Size);
         Bytes += bytes;

@@ -147,19 +147,19 @@ internal sealed class SloppyQuorums(
     /// <param name="repeat">Whether to ask the silent nodes again, and not only those that are new.</param>
     private void Ask(QuorumRequest request, bool repeat)
     {
-        var (before, wanted) = (request.Asked, request.IsRead ? request.Needed : options.N);
+        var (alreadyAsked, wanted) = (request.Asked, request.IsRead ? request.Needed : options.N);
         var (old, @new) = (placement.Old(request.Partition), placement.New(request.Partition));
 
         // A stand-in without room answers only pings. It is never suspected, so a write skips it after a while.
         var skipped = request.IsRead || clock.MonotonicClock - request.BeganAt < 3 * options.SuspectAfter
             ? peers.Suspected
-            : peers.Suspected.Union(before.Except(request.Answered).Except(placement.Owners(request.Partition)));
+            : peers.Suspected.Union(alreadyAsked.Except(request.Answered).Except(placement.Owners(request.Partition)));
         request.AskedOld = request.AskedOld.Union(old.Owners).Union(old.First(wanted, skipped));
         request.AskedNew = request.AskedNew.Union(@new.Owners).Union(@new.First(wanted, skipped));
         var (outbox, entry) = request.IsRead
             ? (_fetches, new Entry(request.Number, request.Key, request.LocalDigest, null))
             : (_stores, new Entry(request.Number, request.Key, null, request.Versions));
-        foreach (var member in request.Asked.Except(request.Answered).Except(repeat ? VoteSet.Empty : before))
+        foreach (var member in request.Asked.Except(request.Answered).Except(repeat ? VoteSet.Empty : alreadyAsked))
         {
             peers.Expect(member);
             outbox.Add(context.Members[member], entry);

@@ -14,15 +14,16 @@ namespace Paxi.Protocols.Dynamo;
 /// <param name="Writer">The coordinator's ID in the upper half, and its writer number in the lower half.</param>
 internal readonly record struct Dot(long Time, ulong Writer) : IComparable<Dot>
 {
+    // The encoded size: a varint of 1 to 9 bytes for the time, and 8 bytes for the writer.
     public const int MinBytes = 9;
     public const int MaxBytes = 17;
 
     /// <summary>The highest valid time, which leaves room to increment it without overflow.</summary>
-    private const long LastTime = 1L << 62;
+    private const long MaxTime = 1L << 62;
 
     public RegisterVersion Version => new(Time, Writer);
 
-    public static Dot Read(ref WireReader reader) => reader.VarInt() is <= LastTime and var time
+    public static Dot Read(ref WireReader reader) => reader.VarInt() is <= MaxTime and var time
         ? new Dot(time, reader.UInt64())
         : throw new WireFormatException("the time of a version is out of range");
 

@@ -6,7 +6,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>The acceptor of figures 3 and 5 in the EPaxos* paper. EPaxosMessages.cs defines the terms.</summary>
+/// <summary>
+/// Votes on EPaxos instances, and answers recoveries (figures 3 and 5 in the EPaxos* paper). A vote lists the known
+/// instances that conflict with the proposal. EPaxosMessages.cs defines the other terms.
+/// </summary>
 internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outbox outbox, Voters voters, ITimeProvider clock)
 {
     /// <summary>The most instances of one owner to compare. Older ones count as conflicts, which is safe.</summary>
@@ -14,7 +17,9 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
 
     private readonly IStateMachine _machine = context.OwnStateMachine;
 
-    /// <summary>The union of the proposal's dependencies, the floor and the locally known conflicts.</summary>
+    /// <summary>
+    /// The proposal's dependencies, plus the known conflicts and what checkpoints require (the floor).
+    /// </summary>
     /// <param name="coordinator">The replica whose instances are skipped, because it has ordered them.</param>
     public Frontier DependenciesOf(Proposal proposal, ReplicaId? coordinator)
     {
@@ -38,7 +43,7 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
         table.Save(state, proposal);
         if (context.Observer.Watches)
         {
-            Report(state.Id, state.Voted, proposal?.Batch ?? Batch.NoOp, dependencies);
+            ReportVote(state.Id, state.Voted, proposal?.Batch ?? Batch.NoOp, dependencies);
         }
     }
 
@@ -55,7 +60,7 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
     public void On(PreAccept message)
     {
         var (id, proposal) = message;
-        if (Admit(id, Ballot.Zero, id.Owner) is { Phase: < Phase.Accepted } state)
+        if (JoinOrReply(id, Ballot.Zero, id.Owner) is { Phase: < Phase.Accepted } state)
         {
             Vote(state, Phase.PreAccepted, proposal, state.Phase == Phase.None ? DependenciesOf(proposal, id.Owner) : state.Dependencies);
             outbox.Send(id.Owner, new PreAccepted(context.Self, id, state.Dependencies));
@@ -64,7 +69,7 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
 
     public void On(Accept message)
     {
-        if (Admit(message.Instance, message.Ballot, message.From) is { } state)
+        if (JoinOrReply(message.Instance, message.Ballot, message.From) is { } state)
         {
             Vote(state, Phase.Accepted, message.Proposal, message.Dependencies);
             outbox.Send(message.From, new Accepted(context.Self, state.Id, message.Ballot));
@@ -74,7 +79,7 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
     public void On(Recover message)
     {
         var (id, ballot) = message;
-        if (Admit(id, ballot, ballot.Owner) is { } state)
+        if (JoinOrReply(id, ballot, ballot.Owner) is { } state)
         {
             outbox.Send(ballot.Owner, new Recovered(context.Self, id, ballot, state.Phase, state.Voted, state.Value, state.Dependencies));
         }
@@ -83,7 +88,7 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
     public void On(Validate message)
     {
         var (id, ballot, proposal) = message;
-        if (Admit(id, ballot, ballot.Owner) is not { Phase: < Phase.Accepted } state)
+        if (JoinOrReply(id, ballot, ballot.Owner) is not { Phase: < Phase.Accepted } state)
         {
             return;
         }
@@ -98,7 +103,7 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
     /// Joins the ballot, or returns null after replying with a commit or a refusal. A truncated instance gets no reply,
     /// because its votes are no longer known; heartbeats lead the sender to a snapshot instead.
     /// </summary>
-    private InstanceState? Admit(Instance id, Ballot ballot, ReplicaId asker)
+    private InstanceState? JoinOrReply(Instance id, Ballot ballot, ReplicaId asker)
     {
         switch (table.Open(id))
         {
@@ -129,7 +134,10 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
         return known;
     }
 
-    /// <summary>Whether the column proves that the proposal missed the fast path. If not, adds its rivals.</summary>
+    /// <summary>
+    /// Whether one owner's instances prove that the proposal missed the fast path. If not, adds its rivals: the
+    /// uncommitted instances that conflict with it, while neither depends on the other.
+    /// </summary>
     private bool Refutes(Column column, Instance id, Proposal proposal, List<Rival> rivals)
     {
         var known = proposal.After[column.Owner];
@@ -157,6 +165,6 @@ internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outb
         return false;
     }
 
-    private void Report(Instance id, Ballot ballot, Batch batch, Frontier dependencies) =>
+    private void ReportVote(Instance id, Ballot ballot, Batch batch, Frontier dependencies) =>
         outbox.Then(() => context.Observer.Accepted(context.Self, id, ballot, batch, dependencies.ToRanges()));
 }

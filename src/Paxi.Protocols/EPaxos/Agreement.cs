@@ -6,7 +6,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>Creates the parts of <see cref="InstancesActor"/> and routes messages (see EPaxosMessages.cs).</summary>
+/// <summary>
+/// The consensus logic of one EPaxos replica (see EPaxosMessages.cs). It creates the coordinator, the acceptor, the
+/// recoverer and their helpers for <see cref="InstancesActor"/>, and routes the messages of peers to them.
+/// </summary>
 internal sealed class Agreement
 {
     /// <summary>
@@ -156,9 +159,9 @@ internal sealed class Agreement
         Table.See(heartbeat.Seen);
         if (_context.Quorums.IndexOf(heartbeat.From) is >= 0 and var member)
         {
-            var before = _peers.Take(member, heartbeat);
-            _fetcher.On(heartbeat, _isMember ? before : null);
-            Checkpointer.On(before ?? heartbeat);
+            var previous = _peers.Take(member, heartbeat);
+            _fetcher.On(heartbeat, _isMember ? previous : null);
+            Checkpointer.On(previous ?? heartbeat);
         }
         else if (_isMember)
         {

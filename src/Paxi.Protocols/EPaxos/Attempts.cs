@@ -38,7 +38,7 @@ internal sealed class Attempts(ReplicaContext context, EPaxosOptions options, Ou
     public void Begin(Attempt attempt)
     {
         _open[attempt.State.Id] = attempt;
-        Ask(attempt, attempt.First ?? VoteSet.All(context.Members.Length));
+        SendRequest(attempt, attempt.First ?? VoteSet.All(context.Members.Length));
     }
 
     public void End(Instance instance) => _open.Remove(instance);
@@ -71,12 +71,12 @@ internal sealed class Attempts(ReplicaContext context, EPaxosOptions options, Ou
             }
             else if (IsOverdue(attempt))
             {
-                Ask(attempt, VoteSet.All(context.Members.Length));
+                SendRequest(attempt, VoteSet.All(context.Members.Length));
             }
         }
     }
 
-    private void Ask(Attempt attempt, VoteSet members)
+    private void SendRequest(Attempt attempt, VoteSet members)
     {
         // The timeout starts only when the request is sent, which may wait for a slow disk.
         (attempt.SentAt, attempt.Asked) = (TimeSpan.MaxValue, attempt.Asked.Union(members));

@@ -6,11 +6,12 @@ using Paxi.Actors.Rounds;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Truncates the instances that a snapshot covers; EPaxosMessages.cs defines the terms. Recovery also validates against
-/// executed instances, and neither answer would be safe for a truncated one. So a majority first raises its floor to
-/// the cut, and reports the instances that it has seen. This replica truncates when it has committed all of those. In
-/// any instance that is still open, that majority's votes depend on the whole cut. A proposal that lacks a part of the
-/// cut therefore cannot have taken the fast path, and may become a no-op.
+/// Truncates the instances that a snapshot covers. The set to truncate is the "cut". Recovery also checks proposals for
+/// conflicts with executed instances, and could not do that safely for truncated ones. So a majority first raises its
+/// "floor", the set on which all its new votes depend, to the cut, and reports the instances that it has seen. This
+/// replica truncates when it has committed all of those. In any instance that is still open, that majority's votes
+/// depend on the whole cut. A proposal that lacks a part of the cut therefore cannot have taken the fast path, and may
+/// become a no-op.
 /// <para>
 /// The same round prepares a replica to vote in a new epoch: it then has every instance that the voters may have
 /// committed or accepted before, and their floors.
@@ -20,11 +21,13 @@ namespace Paxi.Protocols.EPaxos;
 internal sealed class Checkpointer(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, ITimeProvider clock, Action asked)
 {
-    private readonly OpenRounds<Asking> _rounds = new(context);
-    private long _number = context.Random("checkpoints").NextInt64(1L << 48);
-    private bool _owesSync = context.Epoch.IsJoint || !context.Epoch.Voters.Contains(context.Self);
-    private Frontier _wanted = Frontier.Empty;
-    private Asking? _current;
+    private readonly OpenRounds<CheckpointRound> _rounds = new(context);
+
+    // A random first round keeps answers from before a restart apart from new ones.
+    private long _lastRound = context.Random("checkpoints").NextInt64(1L << 48);
+    private bool _mustReportSynced = context.Epoch.IsJoint || !context.Epoch.Voters.Contains(context.Self);
+    private Frontier _wantedCut = Frontier.Empty;
+    private CheckpointRound? _current;
 
     public void On(SnapshotStored snapshot)
     {
@@ -33,7 +36,7 @@ internal sealed class Checkpointer(
             table[last.Owner].SkipTo(last.Index);
         }
 
-        _wanted = table.Collect(column => Retain(column, snapshot.Oldest[column.Owner]));
+        _wantedCut = table.Collect(column => TruncationIndex(column, snapshot.Oldest[column.Owner]));
         if (_current is not null && !_current.Cut.Covers(table.Gone))
         {
             // The running round would count instances as committed here that the snapshot has only skipped.
@@ -41,7 +44,9 @@ internal sealed class Checkpointer(
             _current = null;
         }
 
-        if (_current is null && (_owesSync || (table.FirstOwn == 0 && context.Members.Contains(context.Self)) || !table.Cut.Covers(_wanted)))
+        if (_current is null
+            && (_mustReportSynced || (table.FirstOwn == 0 && context.Members.Contains(context.Self))
+                || !table.Cut.Covers(_wantedCut)))
         {
             Begin();
         }
@@ -55,7 +60,7 @@ internal sealed class Checkpointer(
 
     public void On(Checkpointed answer)
     {
-        if (!_rounds.TryCount<Asking>(answer.Round, answer.From, out var round, out _))
+        if (!_rounds.TryCount<CheckpointRound>(answer.Round, answer.From, out var round, out _))
         {
             return;
         }
@@ -82,7 +87,8 @@ internal sealed class Checkpointer(
             return;
         }
 
-        var cut = table.Collect(column => Math.Max(column.Cut, Math.Min(_wanted[column.Owner], heartbeat.Cut[column.Owner])));
+        var cut = table.Collect(
+            column => Math.Max(column.Cut, Math.Min(_wantedCut[column.Owner], heartbeat.Cut[column.Owner])));
         if (cut.Covers(table.Gone) && !table.Cut.Covers(cut))
         {
             table.RaiseFloor(cut);
@@ -101,13 +107,13 @@ internal sealed class Checkpointer(
         }
 
         table.CutTo(_current.Cut);
-        if (_owesSync)
+        if (_mustReportSynced)
         {
             outbox.Tell(KernelRoles.Epochs, new Synced(context.Epoch.Number));
         }
 
-        (_current, _owesSync) = (null, false);
-        if (!table.Cut.Covers(_wanted))
+        (_current, _mustReportSynced) = (null, false);
+        if (!table.Cut.Covers(_wantedCut))
         {
             Begin();
         }
@@ -115,13 +121,16 @@ internal sealed class Checkpointer(
 
     private void Begin()
     {
-        _current = new Asking(new Checkpoint(context.Self, ++_number, _wanted)) { SentAt = clock.MonotonicClock };
+        _current = new CheckpointRound(new Checkpoint(context.Self, ++_lastRound, _wantedCut))
+        {
+            SentAt = clock.MonotonicClock,
+        };
         _rounds.Add(_current);
         _rounds.Ask(_current);
     }
 
     /// <summary>The index at which to truncate. Each owner keeps an equal share for lagging replicas.</summary>
-    private long Retain(Column column, long covered)
+    private long TruncationIndex(Column column, long covered)
     {
         var min = Math.Max(column.Gone, covered - (options.Snapshots.RetainSlots / context.Members.Length));
         var bytes = options.Snapshots.RetainBytes / context.Members.Length;
@@ -133,7 +142,7 @@ internal sealed class Checkpointer(
         return Math.Max(covered, column.Gone);
     }
 
-    private sealed class Asking(Checkpoint question) : Round(question.Round, question)
+    private sealed class CheckpointRound(Checkpoint question) : Round(question.Round, question)
     {
         public Frontier Cut { get; } = question.Floor;
 

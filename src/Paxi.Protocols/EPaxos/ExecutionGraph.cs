@@ -35,13 +35,13 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
         }
 
         Pending++;
-        _roots.Enqueue(node, node.Turn);
+        _roots.Enqueue(node, node.Priority);
         Advance(owner);
         while (_roots.TryDequeue(out var root, out _))
         {
             if (!root.IsDone && Search(root) is { } missing)
             {
-                OwnerOf(missing.Owner).Parked.Enqueue(root, missing.Index);
+                OwnerOf(missing.Owner).Blocked.Enqueue(root, missing.Index);
             }
         }
     }
@@ -50,7 +50,7 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
     {
         if (!_owners.TryGetValue(id, out var owner))
         {
-            owner = _owners[id] = new Owner(id) { Known = executed.Prefix[id] };
+            owner = _owners[id] = new Owner(id) { CommittedTo = executed.Prefix[id] };
         }
 
         return owner;
@@ -58,14 +58,15 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
 
     private void Advance(Owner owner)
     {
-        while (owner.Nodes.ContainsKey(owner.Known + 1) || executed.Contains(new Instance(owner.Id, owner.Known + 1)))
+        while (owner.Nodes.ContainsKey(owner.CommittedTo + 1)
+            || executed.Contains(new Instance(owner.Id, owner.CommittedTo + 1)))
         {
-            owner.Known++;
+            owner.CommittedTo++;
         }
 
-        while (owner.Parked.TryPeek(out var parked, out var index) && index <= owner.Known)
+        while (owner.Blocked.TryPeek(out var blocked, out var index) && index <= owner.CommittedTo)
         {
-            _roots.Enqueue(owner.Parked.Dequeue(), parked.Turn);
+            _roots.Enqueue(owner.Blocked.Dequeue(), blocked.Priority);
         }
     }
 
@@ -81,14 +82,14 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
             }
             else if (node.Edges[node.NextEdge++] is { IsDone: false } next)
             {
-                missing = next.Place < 0 ? Visit(next) : null;
-                node.Low = Math.Min(node.Low, next.Place);
+                missing = next.StackIndex < 0 ? Visit(next) : null;
+                node.LowLink = Math.Min(node.LowLink, next.StackIndex);
             }
         }
 
         foreach (var node in _visited)
         {
-            (node.Place, node.Missing) = (-1, missing);
+            (node.StackIndex, node.Missing) = (-1, missing);
         }
 
         _visited.Clear();
@@ -98,27 +99,27 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
 
     private Instance? Visit(Node node)
     {
-        if (node.Missing is { } missing && !IsKnown(missing))
+        if (node.Missing is { } missing && !IsPrefixCommitted(missing))
         {
             return missing;
         }
 
         foreach (var last in node.Commit.Dependencies.Lasts)
         {
-            if (!IsKnown(last))
+            if (!IsPrefixCommitted(last))
             {
                 return last;
             }
         }
 
         node.Edges ??= EdgesOf(node);
-        (node.Place, node.Low, node.NextEdge) = (_visited.Count, _visited.Count, 0);
+        (node.StackIndex, node.LowLink, node.NextEdge) = (_visited.Count, _visited.Count, 0);
         _visited.Add(node);
         _path.Push(node);
         return null;
     }
 
-    private bool IsKnown(Instance last) => last.Index <= OwnerOf(last.Owner).Known;
+    private bool IsPrefixCommitted(Instance last) => last.Index <= OwnerOf(last.Owner).CommittedTo;
 
     private List<Node> EdgesOf(Node node)
     {
@@ -151,14 +152,14 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
 
     private void Leave(Node node)
     {
-        if (node.Low < node.Place)
+        if (node.LowLink < node.StackIndex)
         {
-            _path.Peek().Low = Math.Min(_path.Peek().Low, node.Low);
+            _path.Peek().LowLink = Math.Min(_path.Peek().LowLink, node.LowLink);
             return;
         }
 
-        var component = _visited[node.Place..];
-        _visited.RemoveRange(node.Place, component.Count);
+        var component = _visited[node.StackIndex..];
+        _visited.RemoveRange(node.StackIndex, component.Count);
         component.Sort(static (one, other) => one.Order.CompareTo(other.Order));
         foreach (var member in component)
         {
@@ -183,10 +184,10 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
         public SortedDictionary<long, Node> Nodes { get; } = [];
 
         /// <summary>All instances up to this index are committed.</summary>
-        public long Known { get; set; }
+        public long CommittedTo { get; set; }
 
-        /// <summary>Blocked nodes of any owner, by the index that <see cref="Known"/> must reach for them.</summary>
-        public PriorityQueue<Node, long> Parked { get; } = new();
+        /// <summary>Nodes of any owner, by the index that <see cref="CommittedTo"/> must reach for them.</summary>
+        public PriorityQueue<Node, long> Blocked { get; } = new();
     }
 
     private sealed class Node(Execute commit)
@@ -199,7 +200,7 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
         /// The search priority: instances with the fewest dependencies come first. One with a low clock may depend on a
         /// whole backlog, and a search from there would compare all pairs in it.
         /// </summary>
-        public (long Dependencies, Instance Id) Turn { get; } = (commit.Dependencies.Count, commit.Instance);
+        public (long Dependencies, Instance Id) Priority { get; } = (commit.Dependencies.Count, commit.Instance);
 
         /// <summary>Null until all its dependencies are committed.</summary>
         public List<Node>? Edges { get; set; }
@@ -208,10 +209,10 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
         public Instance? Missing { get; set; }
 
         /// <summary>Tarjan's index: the position on the stack of visited nodes, or -1 if it is not there.</summary>
-        public int Place { get; set; } = -1;
+        public int StackIndex { get; set; } = -1;
 
         /// <summary>Tarjan's lowlink: the lowest position that the node is known to reach.</summary>
-        public int Low { get; set; }
+        public int LowLink { get; set; }
 
         public int NextEdge { get; set; }
 

@@ -10,7 +10,7 @@ internal sealed class Fetcher(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, Committer committer, ITimeProvider clock)
 {
     /// <summary>The size limit of a reply in chunks, capped at one envelope. A single commit may exceed it.</summary>
-    private const int Chunks = 8;
+    private const int MaxChunks = 8;
 
     private readonly Random _random = context.Random("fetches");
 
@@ -45,7 +45,7 @@ internal sealed class Fetcher(
     {
         // The commits are sorted by clock, so that the requester can execute them as they arrive.
         var next = new PriorityQueue<InstanceState, (long, Instance)>();
-        void Offer(Column column, long index)
+        void EnqueueIfCommitted(Column column, long index)
         {
             if (column[index] is { IsCommitted: true } state)
             {
@@ -55,15 +55,15 @@ internal sealed class Fetcher(
 
         foreach (var column in table.Columns)
         {
-            Offer(column, message.Committed[column.Owner] + 1);
+            EnqueueIfCommitted(column, message.Committed[column.Owner] + 1);
         }
 
         var commits = new List<Commit>();
-        var room = Math.Min(Chunks * options.Snapshots.ChunkBytes, LinksActor.MaxEnvelopeBytes);
+        var room = Math.Min(MaxChunks * options.Snapshots.ChunkBytes, LinksActor.MaxEnvelopeBytes);
         while (next.TryPeek(out var state, out _) && ((room -= state.Size + state.Dependencies.Size) >= 0 || commits.Count == 0))
         {
             commits.Add(next.Dequeue().ToCommit(context.Self));
-            Offer(table[state.Id.Owner], state.Id.Index + 1);
+            EnqueueIfCommitted(table[state.Id.Owner], state.Id.Index + 1);
         }
 
         var gone = message.Committed.Covers(table.Gone) ? Frontier.Empty : table.Gone;

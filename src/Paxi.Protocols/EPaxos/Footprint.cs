@@ -15,13 +15,13 @@ internal sealed class Footprint
     /// <summary>Two batches count as conflicting if more pairs of commands than this must be compared.</summary>
     private const long MaxPairs = 4096;
 
-    private readonly List<Touch> _reads = [];
-    private readonly List<Touch> _writes = [];
+    private readonly List<Access> _reads = [];
+    private readonly List<Access> _writes = [];
     private readonly HashSet<ulong> _sessions = [];
     private readonly bool _opensSession;
 
     /// <summary>Whether a command lists no objects, so that all pairs must be compared.</summary>
-    private readonly bool _isUnnamed;
+    private readonly bool _hasUnknownObjects;
 
     public Footprint(Batch batch, IStateMachine machine)
     {
@@ -37,7 +37,8 @@ internal sealed class Footprint
                 }
 
                 _opensSession |= reader.Body.IsEmpty;
-                _isUnnamed |= !reader.Body.IsEmpty && !TryName(reader.Body, machine, objects, isRead ? _reads : _writes);
+                _hasUnknownObjects |= !reader.Body.IsEmpty
+                    && !TryAddAccesses(reader.Body, machine, objects, isRead ? _reads : _writes);
             }
         }
 
@@ -53,11 +54,13 @@ internal sealed class Footprint
             return true;
         }
 
-        var comparison = new Comparison(machine, _isUnnamed || other._isUnnamed);
-        return comparison.Meet(_writes, other._writes) || comparison.Meet(_writes, other._reads) || comparison.Meet(other._writes, _reads);
+        var comparison = new Comparison(machine, _hasUnknownObjects || other._hasUnknownObjects);
+        return comparison.AnyConflict(_writes, other._writes) || comparison.AnyConflict(_writes, other._reads)
+            || comparison.AnyConflict(other._writes, _reads);
     }
 
-    private static bool TryName(ReadOnlyMemory<byte> command, IStateMachine machine, List<ObjectKey> objects, List<Touch> touches)
+    private static bool TryAddAccesses(
+        ReadOnlyMemory<byte> command, IStateMachine machine, List<ObjectKey> objects, List<Access> accesses)
     {
         objects.Clear();
         try
@@ -71,27 +74,27 @@ internal sealed class Footprint
 
         foreach (var key in objects)
         {
-            touches.Add(new Touch(StableHash.Of(key), command));
+            accesses.Add(new Access(StableHash.Of(key), command));
         }
 
         if (objects.Count == 0)
         {
-            touches.Add(new Touch(0, command));
+            accesses.Add(new Access(0, command));
         }
 
         return objects.Count > 0;
     }
 
-    private readonly record struct Touch(ulong Object, ReadOnlyMemory<byte> Command) : IComparable<Touch>
+    private readonly record struct Access(ulong Object, ReadOnlyMemory<byte> Command) : IComparable<Access>
     {
-        public int CompareTo(Touch other) => Object.CompareTo(other.Object);
+        public int CompareTo(Access other) => Object.CompareTo(other.Object);
     }
 
     private ref struct Comparison(IStateMachine machine, bool takesAllPairs)
     {
         private long _pairs;
 
-        public bool Meet(List<Touch> left, List<Touch> right)
+        public bool AnyConflict(List<Access> left, List<Access> right)
         {
             var first = 0;
             foreach (var one in left)

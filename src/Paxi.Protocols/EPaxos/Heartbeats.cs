@@ -9,8 +9,8 @@ namespace Paxi.Protocols.EPaxos;
 internal sealed class Heartbeats(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, Peers peers)
 {
-    private PeerHeartbeat _durable = new(context.Self, default, Frontier.Empty, Frontier.Empty, Frontier.Empty);
-    private int _waiting;
+    private PeerHeartbeat _lastDurable = new(context.Self, default, Frontier.Empty, Frontier.Empty, Frontier.Empty);
+    private int _awaitingDisk;
     private long _ticks;
 
     public PeerHeartbeat Current() => new(context.Self, peers.Reported, table.Committed, table.Seen, table.Cut);
@@ -18,11 +18,11 @@ internal sealed class Heartbeats(
     public void Broadcast()
     {
         var heartbeat = Current();
-        _waiting++;
+        _awaitingDisk++;
         outbox.Then(() =>
         {
-            _waiting--;
-            _durable = heartbeat;
+            _awaitingDisk--;
+            _lastDurable = heartbeat;
             SendDurable();
         });
     }
@@ -30,16 +30,17 @@ internal sealed class Heartbeats(
     public void OnTick()
     {
         // A hung disk has no allowance, so its replica falls silent and its instances are recovered.
-        if (_waiting > 0 && context.DiskAllowance(options.ElectionTimeout) > TimeSpan.Zero)
+        if (_awaitingDisk > 0 && context.DiskAllowance(options.ElectionTimeout) > TimeSpan.Zero)
         {
             SendDurable();
         }
 
+        // There are four ticks in an election timeout, so this sends two heartbeats in each.
         if (++_ticks % 2 == 0)
         {
             Broadcast();
         }
     }
 
-    private void SendDurable() => context.Links.Broadcast(_durable with { Hears = peers.Reported });
+    private void SendDurable() => context.Links.Broadcast(_lastDurable with { Hears = peers.Reported });
 }

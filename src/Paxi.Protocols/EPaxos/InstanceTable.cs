@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.EPaxos;
 
-/// <summary>The instances since the last checkpoint, in memory and on disk. EPaxosMessages.cs has the terms.</summary>
+/// <summary>A replica's untruncated EPaxos instances, in memory and on disk. See EPaxosMessages.cs.</summary>
 internal sealed class InstanceTable
 {
     /// <summary>The maximum number of instances of one owner. It is reached only if snapshots fail.</summary>

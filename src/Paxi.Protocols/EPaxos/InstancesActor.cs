@@ -79,7 +79,9 @@ internal sealed class InstancesActor : RoleActor
         }
     }
 
-    /// <summary>Lists keys before the learner does, which has any instance that is truncated meanwhile.</summary>
+    /// <summary>
+    /// Lists the keys of votes first. If an instance is truncated meanwhile, the learner has its keys.
+    /// </summary>
     private void ListKeys(KeysQuery query)
     {
         foreach (var state in query.WantsVotes ? _parts.Table.Columns.SelectMany(static column => column.States) : [])

@@ -43,7 +43,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
         _snapshots = new LabelledSnapshots(context, _options.Snapshots, _state, this, Context);
         var label = last is null ? _snapshots.Open() : _snapshots.Follow(last.Snapshots);
         var stored = label is null ? new ExecutedSet() : ExecutedSet.Read(label);
-        (_stored, _graph) = (stored.Prefix, GraphBehind(last?.Executed ?? stored));
+        (_stored, _graph) = (stored.Prefix, CreateGraphAfter(last?.Executed ?? stored));
         if (last is null && label is not null)
         {
             context.Observer.Restored(context.Self, stored.ToRanges());
@@ -67,7 +67,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
 
     void ILabelledState.Restored(byte[] label)
     {
-        _graph = GraphBehind(ExecutedSet.Read(label));
+        _graph = CreateGraphAfter(ExecutedSet.Read(label));
         _context.Observer.Restored(_context.Self, _graph.Executed.ToRanges());
         _hasher?.Executed(_graph.Executed.Count);
         Instances.Tell(new Replay(_graph.Executed.Prefix));
@@ -96,8 +96,8 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
         {
             case Execute commit: OnCommit(commit); break;
             case ReadRequests reads: Answer(0, _state.Read(reads.Batch)); break;
-            case SnapshotNeeded needed: OnNeeded(needed); break;
-            case SnapshotQuery query: OnQuery(query); break;
+            case SnapshotNeeded needed: OnSnapshotNeeded(needed); break;
+            case SnapshotQuery query: OnSnapshotQuery(query); break;
             case PeerCatchesUp: _snapshots.Stay(); break;
             case Tick: _snapshots.AskAgain(); break;
             case RolesStarted: OnStarted(); break;
@@ -113,7 +113,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
     }
 
     /// <summary>Creates an empty graph that continues after these instances.</summary>
-    private ExecutionGraph GraphBehind(ExecutedSet executed) => new(executed, _context.OwnStateMachine, Apply);
+    private ExecutionGraph CreateGraphAfter(ExecutedSet executed) => new(executed, _context.OwnStateMachine, Apply);
 
     private void ListKeys(KeysQuery query)
     {
@@ -168,7 +168,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
         _context.Role(KernelRoles.Gateway).Tell(new Executed(index, Ballot.Zero, _graph.Executed.Count, results));
 
     /// <summary>A peer has truncated the instances in <c>Gone</c>, so a snapshot here must cover them too.</summary>
-    private void OnNeeded(SnapshotNeeded needed)
+    private void OnSnapshotNeeded(SnapshotNeeded needed)
     {
         if (!_graph.Executed.Prefix.Covers(needed.Gone) && !_snapshots.IsBusy)
         {
@@ -181,7 +181,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
     }
 
     /// <summary>Offers a snapshot, or starts one that is offered when the peer asks again.</summary>
-    private void OnQuery(SnapshotQuery query)
+    private void OnSnapshotQuery(SnapshotQuery query)
     {
         if (_stored.Covers(query.Needed))
         {

@@ -19,19 +19,19 @@ internal sealed class Outbox(ReplicaContext context, IActorRef self)
     /// <summary>The approximate memory overhead of a write or a held message, in bytes.</summary>
     private const int Overhead = 128;
 
-    private Turn _open = new();
-    private long _unwritten;
+    private Turn _unflushed = new();
+    private long _bytesInFlight;
 
     /// <summary>Whether the disk is so far behind that the role must accept no more work.</summary>
-    public bool IsFull => _unwritten + _open.Bytes > MaxUnwritten;
+    public bool IsFull => _bytesInFlight + _unflushed.Bytes > MaxUnwritten;
 
     /// <summary>Whether <see cref="Flush"/> is due.</summary>
-    public bool IsDue => _open.Afterwards.Count > 0 || _open.Bytes > MaxUnflushed;
+    public bool IsDue => _unflushed.Afterwards.Count > 0 || _unflushed.Bytes > MaxUnflushed;
 
     public void Write(JournalWrite write)
     {
-        _open.Writes.Add(write);
-        _open.Bytes += Overhead + write.Value.Length;
+        _unflushed.Writes.Add(write);
+        _unflushed.Bytes += Overhead + write.Value.Length;
     }
 
     public void Send(ReplicaId to, IWireMessage message) => Then(() => context.Links.Send(to, message));
@@ -43,23 +43,23 @@ internal sealed class Outbox(ReplicaContext context, IActorRef self)
     /// <summary>Runs the action when all earlier writes are durable, which may be immediately.</summary>
     public void Then(Action action)
     {
-        if (_unwritten + _open.Bytes == 0)
+        if (_bytesInFlight + _unflushed.Bytes == 0)
         {
             action();
             return;
         }
 
-        _open.Afterwards.Add(action);
-        _open.Bytes += Overhead;
+        _unflushed.Afterwards.Add(action);
+        _unflushed.Bytes += Overhead;
     }
 
     public void Flush()
     {
-        if (_open.Bytes > 0)
+        if (_unflushed.Bytes > 0)
         {
-            _unwritten += _open.Bytes;
-            context.Journal.Tell(new Persist(_open.Writes, _open), self);
-            _open = new Turn();
+            _bytesInFlight += _unflushed.Bytes;
+            context.Journal.Tell(new Persist(_unflushed.Writes, _unflushed), self);
+            _unflushed = new Turn();
         }
     }
 
@@ -67,9 +67,10 @@ internal sealed class Outbox(ReplicaContext context, IActorRef self)
     {
         var turn = (Turn)persisted.Token;
         turn.Afterwards.ForEach(static action => action());
-        _unwritten -= turn.Bytes;
+        _bytesInFlight -= turn.Bytes;
     }
 
+    /// <summary>The writes of one flush, and the actions that run when they are durable.</summary>
     private sealed class Turn
     {
         public List<JournalWrite> Writes { get; } = [];

@@ -13,7 +13,9 @@ internal sealed class Peers
     private readonly ITimeProvider _clock;
     private readonly int _self;
 
-    /// <summary>By member: its last heartbeat, when that came, and when it was last in touch with a quorum.</summary>
+    /// <summary>
+    /// By member: its last heartbeat, when that arrived, and when the member last reported that it reaches a quorum.
+    /// </summary>
     private readonly (PeerHeartbeat? PeerHeartbeat, TimeSpan HeardAt, TimeSpan AbleAt)[] _members;
 
     public Peers(ReplicaContext context, EPaxosOptions options, ITimeProvider clock)
@@ -40,13 +42,13 @@ internal sealed class Peers
     /// <returns>That member's previous heartbeat.</returns>
     public PeerHeartbeat? Take(int member, PeerHeartbeat heartbeat)
     {
-        var (before, _, ableAt) = _members[member];
-        var isAble = heartbeat.Hears.Contains(member)
+        var (previous, _, ableAt) = _members[member];
+        var hasQuorum = heartbeat.Hears.Contains(member)
             && _context.Quorums.IsPhase2Quorum(heartbeat.Hears.Intersect(VoteSet.All(_members.Length)));
         var now = _clock.MonotonicClock;
-        _members[member] = (heartbeat, now, isAble ? now : ableAt);
+        _members[member] = (heartbeat, now, hasQuorum ? now : ableAt);
         Update();
-        return before;
+        return previous;
     }
 
     /// <summary>Recomputes the sets of reachable members for the current time.</summary>
@@ -55,7 +57,7 @@ internal sealed class Peers
         (Heard, InTouch) = (VoteSet.Empty, VoteSet.Empty);
         for (var member = 0; member < _members.Length; member++)
         {
-            if (member == _self || Silence(member) <= _timeout)
+            if (member == _self || SilentFor(member) <= _timeout)
             {
                 Heard = Heard.With(member);
                 InTouch = _members[member].PeerHeartbeat?.Hears.Contains(_self) == false
@@ -67,7 +69,7 @@ internal sealed class Peers
 
     /// <summary>How long a peer has seemed unable to finish its instances; negative while it is able.</summary>
     public TimeSpan SuspectedFor(ReplicaId owner) => _context.Quorums.IndexOf(owner) is >= 0 and var member
-        ? Silence(member) + (_members[member].HeardAt - _members[member].AbleAt) - _timeout
+        ? SilentFor(member) + (_members[member].HeardAt - _members[member].AbleAt) - _timeout
         : TimeSpan.MaxValue;
 
     /// <summary>A peer that is in touch with both this replica and a quorum; null if there is none.</summary>
@@ -110,6 +112,6 @@ internal sealed class Peers
         return rank;
     }
 
-    private TimeSpan Silence(int member) =>
+    private TimeSpan SilentFor(int member) =>
         _clock.MonotonicClock - _context.Saturation.TimeoutStart(_members[member].HeardAt, _context.Members[member]);
 }

@@ -5,8 +5,10 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>
-/// Recovers an instance in a new ballot (figure 5 of the paper; EPaxosMessages.cs has the terms). It commits the value
-/// that may have been committed already, or else a no-op. <see cref="RecoveryTimes"/> decides when.
+/// Finishes an instance whose coordinator has not, in a new ballot (figure 5 of the EPaxos* paper). It commits the
+/// value that may have been committed already, or else a no-op. If the votes suggest a commit on the fast path, it
+/// first validates them: it asks for "rivals", the conflicting instances with no dependency in either direction.
+/// <see cref="RecoveryTimes"/> decides when to recover.
 /// </summary>
 internal sealed class Recoverer(
     ReplicaContext context, InstanceTable table, Outbox outbox, Voters voters, Attempts attempts, Acceptor acceptor, Committer committer)
@@ -35,7 +37,7 @@ internal sealed class Recoverer(
             attempt.Answers.Add(answer);
             if (context.Quorums.IsPhase1Quorum(attempt.Answered) && !TryConclude(attempt, attempt.Answers))
             {
-                CountVotes(attempt);
+                ValidateOrAcceptNoOp(attempt);
             }
         }
         else if (attempts.Find(answer.Instance) is Validating late && late.Ballot == answer.Ballot)
@@ -54,7 +56,8 @@ internal sealed class Recoverer(
         // With exactly the minimum of votes, a fast quorum must have included every voter outside this quorum. But a
         // rival's coordinator cannot have been in it, because it would have added its own instance as a dependency.
         var hasNoneToSpare = attempt.Votes == MinVotes(attempt.Quorum);
-        if (answer.IsRefuted || (hasNoneToSpare && answer.Rivals.Any(rival => !rival.IsOrphan && !Has(attempt.Quorum, rival.Instance.Owner))))
+        if (answer.IsRefuted || (hasNoneToSpare
+            && answer.Rivals.Any(rival => !rival.IsOrphan && !Includes(attempt.Quorum, rival.Instance.Owner))))
         {
             AcceptNoOp(attempt);
             return;
@@ -115,10 +118,10 @@ internal sealed class Recoverer(
         return false;
     }
 
-    private void CountVotes(Recovering attempt)
+    private void ValidateOrAcceptNoOp(Recovering attempt)
     {
         var votes = attempt.Answers.FindAll(answer =>
-            Has(voters.Counted, answer.From) && answer.Proposal?.After.Covers(answer.Dependencies) == true);
+            Includes(voters.Counted, answer.From) && answer.Proposal?.After.Covers(answer.Dependencies) == true);
         if (votes.Count < MinVotes(attempt.Answered) || voters.IsOrphan(attempt.State.Id, votes[0].Proposal!))
         {
             AcceptNoOp(attempt);
@@ -158,7 +161,7 @@ internal sealed class Recoverer(
     /// <summary>The paper's |Q| − e: the minimum overlap of this quorum with any fast quorum.</summary>
     private int MinVotes(VoteSet quorum) => quorum.Intersect(voters.Counted).Count - voters.Spared;
 
-    private bool Has(VoteSet members, ReplicaId replica) => members.Contains(context.Quorums.IndexOf(replica));
+    private bool Includes(VoteSet members, ReplicaId replica) => members.Contains(context.Quorums.IndexOf(replica));
 
     private bool IsValidated(Validating attempt) => attempt.Answered.Count == context.Members.Length;
 

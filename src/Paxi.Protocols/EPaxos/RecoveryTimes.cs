@@ -30,14 +30,14 @@ internal sealed class RecoveryTimes(
 
         foreach (var column in table.Columns)
         {
-            var last = Math.Min(LastDue(column), column.Committed + EPaxosOptions.Window);
+            var last = Math.Min(LastDueIndex(column), column.Committed + EPaxosOptions.Window);
             for (var index = column.Committed + 1; index <= last; index++)
             {
                 BeginIfIdle(new Instance(column.Owner, index));
             }
         }
 
-        foreach (var (state, rivals) in recoverer.Validations.Where(validation => IsQuiet(validation.State)))
+        foreach (var (state, rivals) in recoverer.Validations.Where(validation => IsUnattended(validation.State)))
         {
             foreach (var rival in rivals)
             {
@@ -48,7 +48,8 @@ internal sealed class RecoveryTimes(
         }
     }
 
-    private long LastDue(Column column)
+    /// <summary>The index up to which this replica should now recover the owner's instances; 0 for none.</summary>
+    private long LastDueIndex(Column column)
     {
         if (!_open.TryGetValue(column.Owner, out var open) || open.Index <= column.Committed)
         {
@@ -60,24 +61,25 @@ internal sealed class RecoveryTimes(
             return 0;
         }
 
-        var (age, turn) = (clock.MonotonicClock - open.Since, options.ElectionTimeout / 2 * peers.Rank(column.Owner));
-        var isLeft = column.Owner == context.Self || (age >= turn && peers.SuspectedFor(column.Owner) >= turn);
-        return isLeft && !peers.HaveCommitted(new Instance(column.Owner, column.Committed + 1)) ? column.Seen
-            : age >= options.RecoveryTimeout + DiskAllowance + turn
+        var (age, delay) = (clock.MonotonicClock - open.Since, options.ElectionTimeout / 2 * peers.Rank(column.Owner));
+        var isAbandoned = column.Owner == context.Self || (age >= delay && peers.SuspectedFor(column.Owner) >= delay);
+        return isAbandoned && !peers.HaveCommitted(new Instance(column.Owner, column.Committed + 1)) ? column.Seen
+            : age >= options.RecoveryTimeout + DiskAllowance + delay
                 && !context.Saturation.MayBeQueued(open.Since, clock.MonotonicClock) ? open.Index
             : 0;
     }
 
     private void BeginIfIdle(Instance instance)
     {
-        if (attempts.Find(instance) is null && table.Open(instance) is { IsCommitted: false } state && IsQuiet(state))
+        if (attempts.Find(instance) is null && table.Open(instance) is { IsCommitted: false } state
+            && IsUnattended(state))
         {
             recoverer.Begin(state);
         }
     }
 
     /// <summary>Whether no recovery of the instance is known, or the last one has timed out.</summary>
-    private bool IsQuiet(InstanceState state)
+    private bool IsUnattended(InstanceState state)
     {
         if (state.JoinedAt is not { } joinedAt)
         {

@@ -52,14 +52,14 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     /// <summary>A candidate or a coordinator owns the promised ballot.</summary>
     private VoterState _state = Follower.Instance;
 
-    /// <summary>It never decreases, and no undecided vote has a higher ballot.</summary>
+    /// <summary>The highest ballot promised. It never decreases, and no undecided vote has a higher ballot.</summary>
     private Ballot _promised;
 
     /// <summary>The first slot of the last chunk that the owner of the promised ballot asked for.</summary>
     private long _askedFrom;
 
     /// <summary>The fast slots of the promised ballot. A new promise replaces them, and the offers.</summary>
-    private OpenSlots _open;
+    private OpenSlots _openSlots;
     private OwnOffers _offers = new();
 
     /// <summary>The first slot that the latest coordinator did not recover. Quorum reads depend on it.</summary>
@@ -77,7 +77,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
         _handover = new LeaderHandover(this, context, HPaxosProtocol.Log, Context);
         _log = LogKeeper.Open(context, options.Log);
         _promised = Ballot.Max(PaxosJournal.ReadPromised(context.Store), _log.HighestBallot);
-        _open = new OpenSlots(_log.Decided, options.FastQuorum);
+        _openSlots = new OpenSlots(_log.Decided, options.FastQuorum);
         _waiting = new WaitingBatches(
             Classic.MaxWaiting, Classic.MaxWait, Classic.MaxBatchCommands, Classic.MaxBatchBytes);
         _contention = new Contention(options.ReopenAfter);
@@ -97,7 +97,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     public long Decided => _log.Decided;
 
     /// <summary>Whether the promised ballot is known to be a fast one.</summary>
-    private bool IsOpen => _open.Opened is not null;
+    private bool IsOpen => _openSlots.Opened is not null;
 
     private PaxosOptions Classic => _options.Classic;
 
@@ -125,7 +125,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
                 break;
             case Flush:
                 _flusher.OnFlush();
-                Fill();
+                ProposeOrOffer();
                 break;
             case Persisted { Token: Vote vote }:
                 OnVoteDurable(vote);
@@ -218,7 +218,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
         }
     }
 
-    private void Fill()
+    private void ProposeOrOffer()
     {
         if (IsOpen)
         {
@@ -284,7 +284,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     public void OnCampaign(Ballot ballot)
     {
         _state = new Candidate(_log.Decided + 1);
-        Raise(ballot);
+        RaisePromise(ballot);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, Classic.HeartbeatInterval);
         _election.BeginPhase1(_log.Decided + 1);
     }
@@ -318,7 +318,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
 
     public void OnSteppedDown()
     {
-        (_state, _open.Opened) = (Follower.Instance, null);
+        (_state, _openSlots.Opened) = (Follower.Instance, null);
         Timers.Cancel(Tick.Instance);
         Follow(null);
         RedirectWaiting();
@@ -345,7 +345,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
         {
             _election.StepDown(lost: false);
             Detector.Tell(GiveWay.Instance);
-            Raise(ballot);
+            RaisePromise(ballot);
 
             // A coordinator that ends its own ballot takes requests meanwhile; a candidate must win first.
             Follow(_coordinatorId == owner ? owner : null);
@@ -356,13 +356,13 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     }
 
     /// <summary>The journal writes in order, so the promise is durable before any later write is answered.</summary>
-    private void Raise(Ballot ballot)
+    private void RaisePromise(Ballot ballot)
     {
         AcceptorRules.CheckPromise(_promised, ballot);
         (_promised, _askedFrom) = (ballot, 0);
         _context.Journal.Tell(new Persist([PaxosJournal.Promised(ballot)], ballot));
         PassOffersOn();
-        (_open, _offers) = (new OpenSlots(_log.Decided, _options.FastQuorum), new OwnOffers());
+        (_openSlots, _offers) = (new OpenSlots(_log.Decided, _options.FastQuorum), new OwnOffers());
     }
 
     private void OnPrepare(Prepare prepare)
@@ -484,7 +484,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
         }
 
         DecideClassic(slots.Decided);
-        Fill();
+        ProposeOrOffer();
         if (slots.Open == 0)
         {
             Announce(coordinator);
@@ -492,7 +492,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     }
 
     /// <summary>Tells the other replicas what is decided, and whether the ballot is open.</summary>
-    private void Announce(Coordinator coordinator) => _context.Links.Broadcast(_open.Opened is { } open
+    private void Announce(Coordinator coordinator) => _context.Links.Broadcast(_openSlots.Opened is { } open
         ? open with { Decided = _log.Decided }
         : new Commit(_self, _promised, coordinator.Slots.Decided, _fresh.First));
 
@@ -537,8 +537,8 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
         if (!slots.HasSlotsToRecover && _waiting.IsEmpty && !_context.Epoch.IsJoint
             && coordinator.Contact >= _options.FastQuorum && _contention.IsCalm(Now))
         {
-            _open.Opened = new Open(_self, _promised, slots.Last + 1, _log.Decided);
-            _open.MarkTaken(slots.Last);
+            _openSlots.Opened = new Open(_self, _promised, slots.Last + 1, _log.Decided);
+            _openSlots.MarkTaken(slots.Last);
             _context.Observer.Opened(_self, "", _promised, slots.Last + 1);
             Announce(coordinator);
         }
@@ -552,14 +552,14 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
         }
 
         // The previous announcement counts here, because the votes for the newest decisions may still be on their way.
-        if (_open.Opened is { } previous && previous.Decided > _log.Decided)
+        if (_openSlots.Opened is { } previous && previous.Decided > _log.Decided)
         {
             Learner.Tell(new CommitSeen(previous.Decided, open.From));
         }
 
-        (_open.Opened, _fresh) = (open, new FreshSlots(open.Ballot, open.FirstSlot));
+        (_openSlots.Opened, _fresh) = (open, new FreshSlots(open.Ballot, open.FirstSlot));
         var voted = _fresh.HighestLiveVote(_log);
-        _open.MarkTaken(Math.Max(voted, Math.Max(open.FirstSlot - 1, open.Decided)));
+        _openSlots.MarkTaken(Math.Max(voted, Math.Max(open.FirstSlot - 1, open.Decided)));
         if (voted > open.Decided && voted >= open.FirstSlot)
         {
             _context.Links.Send(open.From, new Unsettled(_self, open.Ballot, voted));
@@ -572,10 +572,10 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
 
     private void OfferWaiting()
     {
-        while (_offers.InFlight < Classic.Pipeline && CanVote(_open.Taken + 1)
+        while (_offers.InFlight < Classic.Pipeline && CanVote(_openSlots.Taken + 1)
             && (_offers.TakeLost() ?? TakeWaiting(_offers.InFlight)) is { } batch)
         {
-            var offer = new Offer(_self, _promised, _open.Taken + 1, batch);
+            var offer = new Offer(_self, _promised, _openSlots.Taken + 1, batch);
             _offers.Add(offer);
             _context.Links.Broadcast(offer);
             VoteFor(offer);
@@ -589,7 +589,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
             return;
         }
 
-        _open.MarkTaken(offer.Slot);
+        _openSlots.MarkTaken(offer.Slot);
         var hasVoted = _log.TryGet(offer.Slot, out var vote) && vote.Ballot >= offer.Ballot;
         if (hasVoted || offer.Slot <= _log.Decided)
         {
@@ -608,7 +608,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     private void VoteFor(Offer offer)
     {
         var digest = BatchDigest.Of(offer.Batch);
-        _open.Hold(offer.Slot, digest);
+        _openSlots.Hold(offer.Slot, digest);
         WriteVote(new LogEntry(offer.Slot, offer.Ballot, offer.Batch), digest);
     }
 
@@ -616,9 +616,9 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     {
         if (voted.Ballot == _promised)
         {
-            _open.Count(voted.Slot, _context.Quorums.IndexOf(voted.From), voted.For);
+            _openSlots.Count(voted.Slot, _context.Quorums.IndexOf(voted.From), voted.For);
             DecideFast();
-            Fill();
+            ProposeOrOffer();
         }
     }
 
@@ -626,7 +626,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     private void DecideFast()
     {
         SettleLearnedOffers();
-        while (_open.IsHeldChosen(_log.Decided + 1) && _log.TryGet(_log.Decided + 1, out var entry))
+        while (_openSlots.IsHeldChosen(_log.Decided + 1) && _log.TryGet(_log.Decided + 1, out var entry))
         {
             var isOwn = _offers.TakeUpTo(entry.Slot) is not null;
             if (isOwn)
@@ -637,7 +637,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
             Decide(entry, isOwn);
         }
 
-        _open.DropTo(_log.Decided);
+        _openSlots.DropTo(_log.Decided);
     }
 
     /// <summary>An own offer whose slot was learned from another replica has either won or lost.</summary>
@@ -667,7 +667,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
             return;
         }
 
-        var awaited = IsOpen && _open.Taken > _log.Decided && coordinator.Slots.Open == 0 ? _log.Decided + 1 : 0;
+        var awaited = IsOpen && _openSlots.Taken > _log.Decided && coordinator.Slots.Open == 0 ? _log.Decided + 1 : 0;
         if (awaited > 0 && coordinator.IsStalledAt(
             awaited, _election.RetransmitTimeout + _context.DiskAllowance(Classic.ElectionTimeout), Now))
         {
@@ -685,7 +685,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
         Detector.Tell(new StartHeartbeats(_promised));
         Announce(coordinator);
         coordinator.Retransmit(_election.RetransmitTimeout, Now);
-        Fill();
+        ProposeOrOffer();
     }
 
     private void OnHeartbeat(HeartbeatHeard heard)
@@ -715,21 +715,21 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
             CloseBallot(_stalls);
         }
 
-        Fill();
+        ProposeOrOffer();
     }
 
     private void OnUnsettled(Unsettled unsettled)
     {
         if (unsettled.Ballot == _promised)
         {
-            _open.MarkTaken(unsettled.Slot);
+            _openSlots.MarkTaken(unsettled.Slot);
         }
     }
 
     /// <summary>The coordinator of an open ballot ends it by starting its next one. Others do nothing.</summary>
     private void CloseBallot(RoleCounter reason)
     {
-        if (_state is Coordinator && _open.Opened is { } open)
+        if (_state is Coordinator && _openSlots.Opened is { } open)
         {
             reason.Add();
             _contention.Closed(_log.Decided + 1 - open.FirstSlot, Now);
@@ -844,7 +844,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
         }
 
         DecideFast();
-        Fill();
+        ProposeOrOffer();
     }
 
     /// <summary>A snapshot can leave the log or the learner behind. The one that is ahead updates the other.</summary>
@@ -895,7 +895,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
     public bool IsDrained(ReplicaId successor) =>
         _state is Coordinator { Slots: { Open: 0, HasSlotsToRecover: false } };
 
-    public void OnResumed() => Fill();
+    public void OnResumed() => ProposeOrOffer();
 
     public void Resign() => _election.StepDown(lost: false);
 

@@ -31,7 +31,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
     private readonly bool _isMember;
     private readonly TimeSpan _extraDelay;
     private readonly GroupLinks _links;
-    private readonly ReplicaContext _roles;
+    private readonly ReplicaContext _groupContext;
     private readonly HeldRequests<(Batch Batch, ReadMode Mode)> _held;
     private int _nextReplica;
     private ReplicaId? _leader;
@@ -45,7 +45,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         _nonMembers = [.. outer.Members.Where(member => !_replicas.Contains(member))];
         _links = new GroupLinks(_number, outer.Self, _replicas, outer.Links);
         var log = plan.Log;
-        _roles = outer.WithOwnRoles() with
+        _groupContext = outer.WithOwnRoles() with
         {
             Quorums = plan.Quorums,
             Links = _links,
@@ -73,14 +73,14 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
             return;
         }
 
-        _roles.Add(KernelRoles.Gateway, Self);
+        _groupContext.Add(KernelRoles.Gateway, Self);
         var detector = _options.Detector with { Place = _replicas.IndexOf(_outer.Self), ExtraElectionDelay = _extraDelay };
-        Start(KernelRoles.Detector, DetectorActor.Props(_roles, detector));
-        Start(PaxosRoles.Leader, LeaderActor.Props(_roles, _options));
-        Start(PaxosRoles.Acceptor, AcceptorActor.Props(_roles, _options));
-        Start(PaxosRoles.Learner, LogLearnerActor.Props(_roles, _options.Log));
-        Start(PaxosRoles.Reader, ReaderActor.Props(_roles, _options));
-        _links.Attach(_roles);
+        Start(KernelRoles.Detector, DetectorActor.Props(_groupContext, detector));
+        Start(PaxosRoles.Leader, LeaderActor.Props(_groupContext, _options));
+        Start(PaxosRoles.Acceptor, AcceptorActor.Props(_groupContext, _options));
+        Start(PaxosRoles.Learner, LogLearnerActor.Props(_groupContext, _options.Log));
+        Start(PaxosRoles.Reader, ReaderActor.Props(_groupContext, _options));
+        _links.Attach(_groupContext);
     }
 
     protected override void OnReceive(object message)
@@ -113,14 +113,14 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
                 OnLed(led);
                 break;
             case KeysQuery keys when _isMember:
-                _roles.Role(PaxosRoles.Learner).Forward(keys);
+                _groupContext.Role(PaxosRoles.Learner).Forward(keys);
                 break;
             case KeysQuery keys:
-                keys.Needs(_roles.Quorums);
+                keys.Needs(_groupContext.Quorums);
                 keys.PassOn(Sender);
                 break;
             case HandOver when _isMember:
-                _roles.Role(PaxosRoles.Leader).Forward(message);
+                _groupContext.Role(PaxosRoles.Leader).Forward(message);
                 break;
             case HandOver:
                 Sender.Tell(HandedOver.Instance, Self);
@@ -145,7 +145,8 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Start(string name, Props props) => _roles.Add(name, Context.ActorOf(props.WithDispatcher(Dispatchers.Roles), name));
+    private void Start(string name, Props props) =>
+        _groupContext.Add(name, Context.ActorOf(props.WithDispatcher(Dispatchers.Roles), name));
 
     private void StartRoles()
     {
@@ -154,10 +155,10 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
             return;
         }
 
-        Context.Parent.Tell(new GroupStarted(_number, _links, _roles), Self);
+        Context.Parent.Tell(new GroupStarted(_number, _links, _groupContext), Self);
         foreach (var name in GroupsActor.RolesOfGroup)
         {
-            _roles.Role(name).Tell(RolesStarted.Instance, Self);
+            _groupContext.Role(name).Tell(RolesStarted.Instance, Self);
         }
 
         if (_nonMembers.Length > 0)
@@ -170,9 +171,9 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
 
     private void Follow(ReplicaId? leader, Ballot ballot)
     {
-        var isNews = leader != _leader || ballot != _ballot;
+        var hasChanged = leader != _leader || ballot != _ballot;
         (_leader, _ballot) = (leader, ballot);
-        if (isNews)
+        if (hasChanged)
         {
             Context.Parent.Tell(new GroupLeader(_number, leader, ballot), Self);
         }
@@ -182,7 +183,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (leader == _outer.Self && isNews)
+        if (leader == _outer.Self && hasChanged)
         {
             AnnounceLeader();
         }
@@ -195,9 +196,9 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
 
     private void AnnounceLeader()
     {
-        foreach (var guest in _nonMembers)
+        foreach (var nonMember in _nonMembers)
         {
-            _outer.Links.Send(guest, new GroupLed(_outer.Self, _number, _ballot));
+            _outer.Links.Send(nonMember, new GroupLed(_outer.Self, _number, _ballot));
         }
     }
 
@@ -220,11 +221,11 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         {
             if (mode == ReadMode.Log)
             {
-                _roles.Role(PaxosRoles.Leader).Tell(new Propose(batch), Self);
+                _groupContext.Role(PaxosRoles.Leader).Tell(new Propose(batch), Self);
             }
             else
             {
-                _roles.Role(PaxosRoles.Reader).Tell(new ReadRequests(mode, batch), Self);
+                _groupContext.Role(PaxosRoles.Reader).Tell(new ReadRequests(mode, batch), Self);
             }
         }
         else if (_leader is { } leader)
@@ -254,6 +255,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         }
     }
 
+    /// <summary>The timer at which a leader announces itself to the replicas outside the group.</summary>
     private sealed record ShowDue : INoSerializationVerificationNeeded
     {
         public static readonly ShowDue Instance = new();

@@ -3,29 +3,29 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.PaxosGroups;
 
-/// <summary>Passes <see cref="HandOver"/> to all groups of a replica, and answers when each of them has.</summary>
+/// <summary>Asks all groups of a replica to give up their leadership, and replies when each has replied.</summary>
 internal sealed class GroupHandovers
 {
-    private readonly List<IActorRef> _askers = [];
-    private int _missing;
+    private readonly List<IActorRef> _requesters = [];
+    private int _pendingReplies;
 
     /// <param name="parent">The parent of the groups, while it handles the request.</param>
     public void Begin(IActorContext parent, IEnumerable<IActorRef> groups)
     {
-        _askers.Add(parent.Sender);
+        _requesters.Add(parent.Sender);
         foreach (var group in groups)
         {
-            _missing++;
+            _pendingReplies++;
             group.Tell(HandOver.Instance, parent.Self);
         }
     }
 
     public void OnHandedOver(IActorContext parent)
     {
-        if (--_missing == 0)
+        if (--_pendingReplies == 0)
         {
-            _askers.ForEach(asker => asker.Tell(HandedOver.Instance, parent.Self));
-            _askers.Clear();
+            _requesters.ForEach(requester => requester.Tell(HandedOver.Instance, parent.Self));
+            _requesters.Clear();
         }
     }
 }

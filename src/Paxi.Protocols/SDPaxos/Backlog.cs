@@ -21,7 +21,7 @@ internal class Backlog<T>
     /// <summary>Adds or replaces an item. If full, it drops the highest numbers, which are needed last.</summary>
     public void Put(long number, T item, int bytes)
     {
-        _bytes += bytes - (_items.TryGetValue(number, out var before) ? before.Bytes : 0);
+        _bytes += bytes - (_items.TryGetValue(number, out var replaced) ? replaced.Bytes : 0);
         _items[number] = (item, bytes);
         while (Count > MaxItems || _bytes > MaxBytes)
         {
@@ -38,9 +38,9 @@ internal class Backlog<T>
         }
     }
 
-    private void RemoveAt(int place)
+    private void RemoveAt(int index)
     {
-        _bytes -= _items.GetValueAtIndex(place).Bytes;
-        _items.RemoveAt(place);
+        _bytes -= _items.GetValueAtIndex(index).Bytes;
+        _items.RemoveAt(index);
     }
 }

@@ -2,9 +2,9 @@
 namespace Paxi.Protocols.SDPaxos;
 
 /// <summary>
-/// One owner's commands that have no slot yet in this view (see SDPaxosMessages.cs). An owner does not store a command
-/// before it sends it, so after a restart it begins a new run of indexes. The upper bits of an index number the run,
-/// and the lower bits count from 1 within it.
+/// The commands of one owner (the replica that received them) that the sequencer has not yet given a slot in this view.
+/// An owner does not store a command before it sends it, so after a restart it begins a new range of indexes, a "run".
+/// The upper bits of an index number the run, and the lower bits count from 1 within it. See SDPaxosMessages.cs.
 /// </summary>
 internal sealed class CommandLog : Backlog<CAccept>
 {

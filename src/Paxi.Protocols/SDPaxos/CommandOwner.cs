@@ -10,7 +10,11 @@ using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.SDPaxos;
 
-/// <summary>Replicates local clients' commands until they are decided, across views (SDPaxosMessages.cs).</summary>
+/// <summary>
+/// Broadcasts the commands of this replica's clients, and tracks each until it is decided, also across views (ballots).
+/// A command first waits for its "order", in which the sequencer assigns it a slot, and then for the votes on that
+/// slot. See SDPaxosMessages.cs.
+/// </summary>
 /// <param name="hasWitnesses">Whether there are exactly five voters; see <see cref="Witness"/>.</param>
 /// <param name="onCommand">Hands a new command to this replica's voter, with the index of its owner.</param>
 internal sealed class CommandOwner(
@@ -21,9 +25,9 @@ internal sealed class CommandOwner(
     private const long MaxOpenBytes = CommandLog.MaxBytes / 2;
 
     /// <summary>The longest backoff, in retransmit intervals.</summary>
-    private const int MaxPause = 4;
+    private const int MaxBackoffIntervals = 4;
 
-    private readonly int _index = context.Quorums.IndexOf(context.Self);
+    private readonly int _selfIndex = context.Quorums.IndexOf(context.Self);
     private readonly WaitingBatches _waiting =
         new(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
 
@@ -85,12 +89,12 @@ internal sealed class CommandOwner(
             Proposed++;
             _openBytes += asked.Payload.Length;
             _unordered.Enqueue(new Proposal(command, asked) { SentAt = _proposedAt });
-            if (view.Sequencer != _index)
+            if (view.Sequencer != _selfIndex)
             {
                 context.Links.Broadcast(command);
             }
 
-            onCommand(view, _index, command);
+            onCommand(view, _selfIndex, command);
         }
     }
 
@@ -100,9 +104,11 @@ internal sealed class CommandOwner(
         var now = Now;
         foreach (var proposal in _unordered)
         {
-            if (view.Sequencer != _index && now - proposal.SentAt >= proposal.Pause * options.RetransmitInterval)
+            if (view.Sequencer != _selfIndex
+                && now - proposal.SentAt >= proposal.BackoffIntervals * options.RetransmitInterval)
             {
-                (proposal.SentAt, proposal.Pause) = (now, Math.Min(proposal.Pause + 1, MaxPause));
+                (proposal.SentAt, proposal.BackoffIntervals) =
+                    (now, Math.Min(proposal.BackoffIntervals + 1, MaxBackoffIntervals));
                 resent.Add();
                 context.Links.Broadcast(proposal.Command);
             }
@@ -112,16 +118,16 @@ internal sealed class CommandOwner(
     /// <summary>Updates the local commands that got a slot in this order, or in slots skipped by a catch-up.</summary>
     public void NoteTurn(View view, OAccept order)
     {
-        while (_unordered.TryPeek(out var proposal) && proposal.Command.Index <= view.TurnOf(_index))
+        while (_unordered.TryPeek(out var proposal) && proposal.Command.Index <= view.TurnOf(_selfIndex))
         {
-            if (order.Owner == context.Self && proposal.Command.Index == view.TurnOf(_index))
+            if (order.Owner == context.Self && proposal.Command.Index == view.TurnOf(_selfIndex))
             {
                 (proposal.Slot, proposal.Anchor) = (order.Slot, view.Anchor);
                 _undecided.Enqueue(_unordered.Dequeue());
             }
             else
             {
-                _retries.Enqueue(Close(_unordered));
+                _retries.Enqueue(DequeueBatch(_unordered));
             }
         }
     }
@@ -132,7 +138,7 @@ internal sealed class CommandOwner(
         while (_undecided.TryPeek(out var passed) && passed.Slot <= log.Decided)
         {
             // The slot was learned from peers, and a later view may have put another command there.
-            _retries.Enqueue(Close(_undecided));
+            _retries.Enqueue(DequeueBatch(_undecided));
         }
 
         while (log.Decided < view.Ordered && log.TryGet(log.Decided + 1, out var entry))
@@ -149,7 +155,8 @@ internal sealed class CommandOwner(
             }
 
             log.AdvanceDecided();
-            Learner.Tell(new Learn(entry.Slot, entry.Ballot, entry.Batch, own is null ? null : Close(_undecided)));
+            Learner.Tell(
+                new Learn(entry.Slot, entry.Ballot, entry.Batch, own is null ? null : DequeueBatch(_undecided)));
         }
 
         Fill(view);
@@ -160,12 +167,12 @@ internal sealed class CommandOwner(
     {
         while (InFlight > 0)
         {
-            _retries.Enqueue(Close(_undecided.Count > 0 ? _undecided : _unordered));
+            _retries.Enqueue(DequeueBatch(_undecided.Count > 0 ? _undecided : _unordered));
         }
     }
 
     /// <summary>Whether every view change finds the slot, by a vote or by <see cref="Witness.Infer"/>.</summary>
-    private bool IsWitnessed(View view, Proposal own) => hasWitnesses && view.Sequencer != _index
+    private bool IsWitnessed(View view, Proposal own) => hasWitnesses && view.Sequencer != _selfIndex
         && view.Durable >= own.Slot && view.WitnessedIndex >= own.Command.Index && view.WitnessedSlot >= own.Anchor;
 
     private bool IsTimeToPropose() =>
@@ -174,7 +181,7 @@ internal sealed class CommandOwner(
     private void Refuse(Batch batch, RefusalReason reason) =>
         context.Role(KernelRoles.Gateway).Tell(new ProposalRefused(batch, reason, null));
 
-    private Batch Close(Queue<Proposal> open)
+    private Batch DequeueBatch(Queue<Proposal> open)
     {
         var asked = open.Dequeue().Asked;
         _openBytes -= asked.Payload.Length;
@@ -191,7 +198,7 @@ internal sealed class CommandOwner(
         public TimeSpan SentAt { get; set; }
 
         /// <summary>Retransmit intervals until it is sent again.</summary>
-        public int Pause { get; set; } = 1;
+        public int BackoffIntervals { get; set; } = 1;
 
         public long Slot { get; set; }
 

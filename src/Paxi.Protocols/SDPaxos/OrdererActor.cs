@@ -44,7 +44,7 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
     private readonly ReplicaContext _context;
     private readonly PaxosOptions _options;
     private readonly ReplicaId _self;
-    private readonly int _index;
+    private readonly int _selfIndex;
     private readonly Flusher _flusher;
     private readonly Election _election;
     private readonly LeaderHandover _handover;
@@ -59,24 +59,25 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private OrdererState _state = Follower.Instance;
 
-    /// <summary>It never decreases, and no undecided vote has a higher view.</summary>
+    /// <summary>The highest view promised. It never decreases, and no undecided vote has a higher view.</summary>
     private Ballot _promised;
 
-    /// <summary>How often the promised view was entered. Each run numbers its commands in a range of its own.</summary>
-    private long _runs;
+    /// <summary>How often the promised view was entered. Each time, commands get a new range of indexes.</summary>
+    private long _timesEntered;
 
     /// <summary>The promised view, once its sequencer is known to be elected; else null.</summary>
     private View? _view;
 
     /// <summary>The view whose sequencer is heard; zero while none is.</summary>
-    private Ballot _known;
+    private Ballot _activeView;
 
     /// <summary>The request for a promise that was answered last.</summary>
-    private ViewRequest? _answered;
+    private ViewRequest? _lastAnswered;
 
     public OrdererActor(ReplicaContext context, PaxosOptions options)
     {
-        (_context, _options, _self, _index) = (context, options, context.Self, context.Quorums.IndexOf(context.Self));
+        (_context, _options, _self, _selfIndex) =
+            (context, options, context.Self, context.Quorums.IndexOf(context.Self));
         (_refused, _elections, _resent) = (new(Refused, _self), new(Elections, _self), new(Resent, _self));
         _flusher = new Flusher(this, Self);
         _election = new Election(this, context, options, SDPaxosProtocol.Log, Context);
@@ -86,7 +87,7 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
         var hasWitnesses = context.Members.Length == Witness.Members && !context.Epoch.IsJoint;
         _owner = new CommandOwner(context, options, _log, _flusher, clock, hasWitnesses, _resent, OnCommand);
         _voter = new Voter(context, options, _log, _owner, clock, hasWitnesses);
-        (_promised, _runs) = SDPaxosJournal.ReadPromised(context.Store);
+        (_promised, _timesEntered) = SDPaxosJournal.ReadPromised(context.Store);
         _lease = new SequencerLease();
         if (!_promised.IsZero && options.HasLeases)
         {
@@ -98,13 +99,13 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
 
     public Ballot Promised => Ballot.Max(_promised, _log.HighestBallot);
 
-    public Ballot Leader => _known;
+    public Ballot Leader => _activeView;
 
     public bool CanTakeOver => _election.CanTakeOver;
 
     public long Decided => _log.Decided;
 
-    private ReplicaId? KnownSequencer => _known.IsZero ? null : _known.Owner;
+    private ReplicaId? KnownSequencer => _activeView.IsZero ? null : _activeView.Owner;
 
     private IActorRef Learner => field ??= _context.Role(SDPaxosProtocol.Log.Learner);
 
@@ -127,8 +128,8 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
     {
         switch (message)
         {
-            case IViewMessage said:
-                OnViewMessage(said);
+            case IViewMessage viewMessage:
+                OnViewMessage(viewMessage);
                 break;
             case Persisted { Token: Voter.Voted voted }:
                 OnVoteDurable(voted);
@@ -155,7 +156,7 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
                 _election.Start(isNew: _promised.IsZero);
                 break;
             case OwnerQuery:
-                Sender.Tell(new OwnerAnswer(KnownSequencer, _known));
+                Sender.Tell(new OwnerAnswer(KnownSequencer, _activeView));
                 break;
             case CatchUp { FirstSlot: < 1 }:
                 _refused.Add();
@@ -175,7 +176,7 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
 
     private void OnPropose(Batch batch)
     {
-        if (_known.IsZero)
+        if (_activeView.IsZero)
         {
             Gateway.Tell(new ProposalRefused(batch, RefusalReason.NoLeader, null));
         }
@@ -278,7 +279,7 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
             return;
         }
 
-        view.Count(_index, order.Slot);
+        view.Count(_selfIndex, order.Slot);
         if (_state is Sequencer)
         {
             _context.Links.Broadcast(order);
@@ -343,10 +344,10 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
                 _election.OnRejected(reject.Promised);
                 break;
             case LeaderHeard heard when heard.Ballot == _view?.Ballot && heard.Ballot > _handover.Resigned:
-                TellSequencer(heard.Ballot);
+                SetSequencer(heard.Ballot);
                 break;
-            case LeaderSuspected suspected when suspected.Ballot == _known:
-                TellSequencer(Ballot.Zero);
+            case LeaderSuspected suspected when suspected.Ballot == _activeView:
+                SetSequencer(Ballot.Zero);
                 break;
             case LeaseExtended or ViewReject or LeaderHeard or LeaderSuspected or ContactChanged:
                 break;
@@ -407,7 +408,7 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
         }
 
         sequencer.Order(_self, [.. new long[_context.Members.Length]], Batch.NoOp);
-        TellSequencer(view.Ballot);
+        SetSequencer(view.Ballot);
         OnTick();
     }
 
@@ -418,14 +419,14 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
         if (wasSequencer)
         {
             LeaveView();
-            TellSequencer(Ballot.Zero);
+            SetSequencer(Ballot.Zero);
         }
     }
 
-    /// <summary>Without a sequencer, requests wait at the gateway, which fails them after a timeout.</summary>
-    private void TellSequencer(Ballot view)
+    /// <summary>Tells the gateway the sequencer. Without one, requests wait there until they time out.</summary>
+    private void SetSequencer(Ballot view)
     {
-        _known = view;
+        _activeView = view;
         Gateway.Tell(new LeaderChanged(KnownSequencer, view));
         if (view.IsZero)
         {
@@ -469,8 +470,8 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
                 _context.Links.Send(query.From, new SyncAnswer(_self, query.Round, slot, _promised));
                 break;
             case DurableQuery query when _log.Decided >= query.Slot:
-                Raise(query.Promised);
-                Persist([SDPaxosJournal.Promised(_promised, _runs)], new DurableTo(query.Slot));
+                RaisePromise(query.Promised);
+                Persist([SDPaxosJournal.Promised(_promised, _timesEntered)], new DurableTo(query.Slot));
                 break;
             case Persisted { Token: DurableTo durable }:
                 _context.Role(SDPaxosProtocol.Log.Sync).Tell(durable);
@@ -503,8 +504,8 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
             return;
         }
 
-        Raise(request.View);
-        Persist([SDPaxosJournal.Promised(_promised, _runs)], request);
+        RaisePromise(request.View);
+        Persist([SDPaxosJournal.Promised(_promised, _timesEntered)], request);
     }
 
     private void OnPromiseDurable(ViewRequest request)
@@ -519,20 +520,21 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
         _context.Links.Send(request.From, new ViewVote(
             _self, request.View, request.FirstSlot, chunk.IsLast, chunk.Truncated, chunk.Decided, chunk.Entries,
             chunk.IsLast ? _voter.Witness.CreateReport() : null));
-        if (request.View == _answered?.View && request.FirstSlot > _answered.FirstSlot)
+        if (request.View == _lastAnswered?.View && request.FirstSlot > _lastAnswered.FirstSlot)
         {
             // A candidate that makes progress gets more time.
             Detector.Tell(GiveWay.Instance);
         }
 
-        _answered = request;
+        _lastAnswered = request;
     }
 
     /// <summary>Refuses a malformed message, and rejects the owner of a view below the promise.</summary>
     /// <returns>Whether the message may be handled.</returns>
     private bool CheckView(ReplicaId from, Ballot ballot)
     {
-        if (_index < 0 || !IsMember(from) || !IsMember(ballot.Owner) || ballot.Counter is 0 or >= Ballot.LargestCounter)
+        if (_selfIndex < 0 || !IsMember(from) || !IsMember(ballot.Owner)
+            || ballot.Counter is 0 or >= Ballot.LargestCounter)
         {
             _refused.Add();
             return false;
@@ -547,25 +549,27 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
     }
 
     /// <summary>Raises the promise in memory. The caller persists it.</summary>
-    private void Raise(Ballot ballot)
+    private void RaisePromise(Ballot ballot)
     {
         if (ballot <= _promised)
         {
             return;
         }
 
-        (_promised, _runs) = (ballot, 0);
+        (_promised, _timesEntered) = (ballot, 0);
         if (_election.OwnBallot < ballot)
         {
             _election.StepDown(lost: false);
         }
 
         LeaveView();
-        TellSequencer(Ballot.Zero);
+        SetSequencer(Ballot.Zero);
         Detector.Tell(GiveWay.Instance);
     }
 
-    /// <summary>A message in a view shows that its sequencer was elected. Null if this replica is not in it.</summary>
+    /// <summary>
+    /// Enters a message's view, whose sequencer it proves elected. Null if this replica cannot join it.
+    /// </summary>
     private View? Join(ReplicaId from, Ballot ballot)
     {
         if (!CheckView(from, ballot))
@@ -580,9 +584,9 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
     private View Enter(Ballot ballot)
     {
         AcceptorRules.CheckPromise(_promised, ballot);
-        Raise(ballot);
-        var view = _view = new View(ballot, _context.Quorums, _index, _runs++);
-        Persist([SDPaxosJournal.Promised(ballot, _runs)], view);
+        RaisePromise(ballot);
+        var view = _view = new View(ballot, _context.Quorums, _selfIndex, _timesEntered++);
+        Persist([SDPaxosJournal.Promised(ballot, _timesEntered)], view);
         _voter.Resume(view);
         return view;
     }
@@ -632,9 +636,9 @@ internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
 
     public void OnResigned(Ballot ballot)
     {
-        if (_known == ballot)
+        if (_activeView == ballot)
         {
-            TellSequencer(Ballot.Zero);
+            SetSequencer(Ballot.Zero);
         }
 
         // A lease is granted only in a durable view, so none is for a view above the promised one.

@@ -39,6 +39,7 @@ internal sealed class Sequencer(
 
     public TimeSpan LeaseUntil { get; set; } = TimeSpan.MinValue;
 
+    /// <summary>Assigns slots to the owner's next commands, as long as there is room.</summary>
     public void GiveTurns(int owner)
     {
         while (view.Commands[owner].After(view.Turns[owner]) is { } command
@@ -48,7 +49,7 @@ internal sealed class Sequencer(
         }
     }
 
-    /// <summary>The sequencer's own commands travel in their orders.</summary>
+    /// <summary>Assigns the next slot to the owner. If that is this replica, the order carries the batch.</summary>
     public void Order(ReplicaId owner, ImmutableArray<long> turns, Batch batch)
     {
         var slot = _orders.Last + 1;
@@ -96,8 +97,8 @@ internal sealed class Sequencer(
     }
 
     /// <summary>
-    /// An owner answers before the sequencer knows that the slot is decided, so a read waits for every ordered write of
-    /// its keys.
+    /// The slot that must be executed before these reads are answered. An owner answers before the sequencer knows that
+    /// the slot is decided, so a read waits for every ordered write of its keys.
     /// </summary>
     public long SlotFor(Batch reads)
     {

@@ -31,7 +31,10 @@ internal sealed class View(Ballot ballot, QuorumSystem quorums, int self, long r
     /// <summary>The index of each member's last command up to that slot.</summary>
     public ImmutableArray<long> Turns { get; private set; } = [];
 
-    /// <summary>The later slots up to <see cref="Ordered"/> hold only consecutive commands of this replica.</summary>
+    /// <summary>
+    /// The slot after which all slots up to <see cref="Ordered"/> hold consecutive commands of this replica. A witness
+    /// must have voted up to it before it can help to decide them.
+    /// </summary>
     public long Anchor { get; private set; }
 
     /// <summary>This replica's votes up to this slot are durable.</summary>
@@ -59,8 +62,9 @@ internal sealed class View(Ballot ballot, QuorumSystem quorums, int self, long r
 
     public void MoveTo(long slot, ImmutableArray<long> turns)
     {
-        var goesOn = slot == Ordered + 1 && !Turns.IsEmpty && !turns.IsEmpty && turns[self] == Turns[self] + 1;
-        (Ordered, Turns, Anchor) = (slot, turns, goesOn ? Anchor : slot);
+        var isOwnNextCommand =
+            slot == Ordered + 1 && !Turns.IsEmpty && !turns.IsEmpty && turns[self] == Turns[self] + 1;
+        (Ordered, Turns, Anchor) = (slot, turns, isOwnNextCommand ? Anchor : slot);
         Orders.DropTo(slot);
         for (var owner = 0; owner < turns.Length; owner++)
         {

@@ -10,9 +10,9 @@ using Paxi.Protocols.Paxos;
 namespace Paxi.Protocols.SDPaxos;
 
 /// <summary>
-/// Phase 2 of SDPaxosMessages.cs. It matches the owners' commands (C-instances) with the sequencer's orders
-/// (O-instances), votes slot by slot, and requests what is missing. It runs in the mailbox of the
-/// <see cref="OrdererActor"/>.
+/// Casts this replica's votes in SDPaxos (phase 2; see SDPaxosMessages.cs). A vote needs both a command from its owner
+/// (the paper's C-instance), and the sequencer's "order", which assigns it a slot (the O-instance). This class matches
+/// the two, votes slot by slot, and requests what is missing. It runs in the mailbox of the <see cref="OrdererActor"/>.
 /// </summary>
 /// <param name="hasWitnesses">Whether there are exactly five voters; see <see cref="Witness"/>.</param>
 internal sealed class Voter(
@@ -20,11 +20,11 @@ internal sealed class Voter(
     bool hasWitnesses)
 {
     private readonly ReplicaId _self = context.Self;
-    private readonly int _index = context.Quorums.IndexOf(context.Self);
+    private readonly int _selfIndex = context.Quorums.IndexOf(context.Self);
     private readonly Witness _witness = new(context.Store);
 
     /// <summary>Whether the sequencer and any other replica are a majority.</summary>
-    private readonly bool _twoDecide = !context.Epoch.IsJoint && context.Quorums.IsPhase2Quorum(VoteSet.All(2));
+    private readonly bool _isPairAQuorum = !context.Epoch.IsJoint && context.Quorums.IsPhase2Quorum(VoteSet.All(2));
 
     public Witness Witness => _witness;
 
@@ -39,7 +39,7 @@ internal sealed class Voter(
         }
 
         view.MoveTo(place.Slot, place.Turns);
-        view.Count(_index, place.Slot);
+        view.Count(_selfIndex, place.Slot);
 
         // The replica may have stopped between a sync and its report to the observer.
         var undecided = log.Read(log.Decided + 1, place.Slot, long.MaxValue);
@@ -86,7 +86,7 @@ internal sealed class Voter(
             }
         }
 
-        if (hasWitnesses && view.Sequencer != _index && !view.Turns.IsEmpty)
+        if (hasWitnesses && view.Sequencer != _selfIndex && !view.Turns.IsEmpty)
         {
             HoldCommands(view);
         }
@@ -131,10 +131,10 @@ internal sealed class Voter(
         for (var member = 0; member < context.Members.Length; member++)
         {
             var id = context.Members[member];
-            var waits = _twoDecide
+            var waits = _isPairAQuorum
                 ? member == view.Sequencer && (order.Owner == id || order.Owner == _self)
                 : member == view.Sequencer || order.Owner == id || (hasWitnesses && _witness.HoldsAny(member));
-            if (waits && member != _index)
+            if (waits && member != _selfIndex)
             {
                 context.Links.Send(id, ack);
             }
@@ -146,7 +146,7 @@ internal sealed class Voter(
     {
         for (var owner = 0; owner < Witness.Members; owner++)
         {
-            while (owner != _index && view.Commands[owner].Find(_witness.Next(owner)) is { } command
+            while (owner != _selfIndex && view.Commands[owner].Find(_witness.Next(owner)) is { } command
                 && _witness.Hold(owner, command) is { } writes)
             {
                 Persist(writes, new Holding(command, view.Ordered));

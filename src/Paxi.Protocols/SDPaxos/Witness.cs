@@ -63,14 +63,14 @@ internal sealed class Witness
             return [];
         }
 
-        var turn = furthest.Turns[furthest.Members.IndexOf(owner)];
+        var lastOrdered = furthest.Turns[furthest.Members.IndexOf(owner)];
         return [.. witnessStates.Where(report => report.View == furthest.View)
             .SelectMany(static report => report.Held)
-            .Where(held => held.Owner == owner && held.Index > turn)
+            .Where(held => held.Owner == owner && held.Index > lastOrdered)
             .DistinctBy(static held => held.Index)
             .OrderBy(static held => held.Index)
-            .TakeWhile((held, before) => held.Index == turn + before + 1)
-            .Select(held => new LogEntry(furthest.Slot + (held.Index - turn), furthest.View, held.Batch))];
+            .TakeWhile((held, offset) => held.Index == lastOrdered + offset + 1)
+            .Select(held => new LogEntry(furthest.Slot + (held.Index - lastOrdered), furthest.View, held.Batch))];
     }
 
     public WitnessReport? CreateReport() => Place is null ? null : Place with { Held = [.. Held] };

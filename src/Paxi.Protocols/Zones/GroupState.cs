@@ -7,9 +7,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// Executes a group's log (see ZoneMessages.cs). It makes moves safe: a command takes effect only if the group serves
-/// all its objects at that position of the log, whatever the leader believed when it proposed it. Each object has its
-/// own client sessions, which move with it.
+/// Executes the log of one Paxos group of <c>vpaxos</c> or <c>wankeeper</c>, in which objects move between groups (see
+/// ZoneMessages.cs). It makes moves safe: a command takes effect only if the group serves all its objects at that
+/// position of the log, whatever the leader believed when it proposed it. Each object has its own client sessions,
+/// which move with it.
 /// </summary>
 /// <param name="machine">The state machine that lists the objects of a command.</param>
 /// <param name="tell">Sends <see cref="NotServed"/> and <see cref="Copied"/> to the owners role.</param>
@@ -77,7 +78,7 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
         return ZoneWire.ReadStep(ref reader).Object;
     }
 
-    private static Batch Alone(in BatchReader command) =>
+    private static Batch ToBatch(in BatchReader command) =>
         BatchWriter.Block(command.Session, command.Lowest, [(command.Sequence, command.Body)]);
 
     private ResultBlock[] Run(Batch batch, bool wantsResults)
@@ -92,13 +93,14 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
                 {
                     table.Apply(reader.Body);
                 }
-                else if (Has(reader.Body.Span, allowsSuspended: batch is StaleReads))
+                else if (CanExecute(reader.Body.Span, allowsSuspended: batch is StaleReads))
                 {
-                    table.Run(CollectionsMarshal.AsSpan(_keys), Alone(in reader), machine.IsReadOnly(reader.Body.Span), results);
+                    table.Run(CollectionsMarshal.AsSpan(_keys), ToBatch(in reader),
+                        machine.IsReadOnly(reader.Body.Span), results);
                 }
                 else if (wantsResults)
                 {
-                    (unserved ??= []).Add(Alone(in reader));
+                    (unserved ??= []).Add(ToBatch(in reader));
                 }
             }
         }
@@ -113,7 +115,8 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
         return results?.ToBlocks() ?? [];
     }
 
-    private bool Has(ReadOnlySpan<byte> command, bool allowsSuspended)
+    /// <summary>Whether the group may execute the command. It leaves the command's objects in <c>_keys</c>.</summary>
+    private bool CanExecute(ReadOnlySpan<byte> command, bool allowsSuspended)
     {
         _keys.Clear();
         machine.ListObjects(command, _keys);

@@ -91,7 +91,7 @@ internal sealed partial class GroupTable
         private readonly WireWriter _item = new();
 
         /// <summary>The bytes that are missing from the current item, or from its incomplete length prefix.</summary>
-        private int Missing => _item.Length < sizeof(int) ? sizeof(int) - _item.Length
+        private int MissingBytes => _item.Length < sizeof(int) ? sizeof(int) - _item.Length
             : BinaryPrimitives.ReadInt32LittleEndian(_item.WrittenSpan) is >= 0 and <= MaxItemBytes and var length
                 ? sizeof(int) + length - _item.Length
                 : throw new WireFormatException("a row of a snapshot is longer than any object");
@@ -100,10 +100,10 @@ internal sealed partial class GroupTable
         {
             while (!part.IsEmpty)
             {
-                var taken = Math.Min(Missing, part.Length);
+                var taken = Math.Min(MissingBytes, part.Length);
                 _item.Raw(part.Span[..taken]);
                 part = part[taken..];
-                if (Missing == 0)
+                if (MissingBytes == 0)
                 {
                     AddItem();
                 }
@@ -125,9 +125,9 @@ internal sealed partial class GroupTable
             }
 
             (table._byKey, table._entries, table._sorted) = (_byKey, _entries, _sorted);
-            _entries.ForEach(table.Count);
+            _entries.ForEach(table.UpdateMemoryUse);
             _entries.ForEach(table.NoteResults);
-            _entries.ForEach(table.Report);
+            _entries.ForEach(table.ReportDecided);
             _entries.FindAll(entry => entry.Row.Serves && table._objects.LoadsEagerly(entry.Key)).ForEach(table.Load);
             (table._group == ZoneRules.Wide ? table.Changes : null)?.ReportGap();
             table._tell(new RowsRestored(table._group, _rows));
@@ -145,7 +145,7 @@ internal sealed partial class GroupTable
                 throw new WireFormatException("a row of a snapshot is too long, or there twice");
             }
 
-            entry.Take(row);
+            entry.SetRow(row);
             _entries.Add(entry);
             _sorted.Add(key);
             _rows.Add(key, entry.Row);

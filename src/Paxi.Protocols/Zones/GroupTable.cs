@@ -8,8 +8,10 @@ using Paxi.Protocols.Common;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// A group's replicated state machine: its rows and the objects that it serves. Its commands are steps (see
-/// ZoneMessages.cs). Rows are never deleted, because only their ballots distinguish a delayed step from a new one.
+/// The replicated state machine of one Paxos group of <c>vpaxos</c> or <c>wankeeper</c>. It holds the objects that the
+/// group serves, and a "row" for each known object, which records whether it does. Its commands are the "steps" that
+/// move objects (see ZoneMessages.cs). Rows are never deleted, because only their ballots distinguish a delayed step
+/// from a new one.
 /// </summary>
 internal sealed partial class GroupTable : IPartedStateMachine
 {
@@ -21,7 +23,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
     private readonly WireWriter _writer = new();
 
     /// <summary>The state of an object that was never written.</summary>
-    private readonly byte[] _absent;
+    private readonly byte[] _absentState;
 
     private Dictionary<ObjectKey, Entry> _byKey = [];
     private List<Entry> _entries = [];
@@ -39,7 +41,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
         _expiry = objects.AlwaysFits ? new ResultExpiry(retention, now, Expire) : null;
         (_group, _rules, _objects, _tell) = (group, rules, objects, tell);
         objects.WriteObject(default, _writer);
-        _absent = _writer.ToArray();
+        _absentState = _writer.ToArray();
     }
 
     /// <summary>The keys of all objects that were ever written or placed in this group.</summary>
@@ -79,15 +81,15 @@ internal sealed partial class GroupTable : IPartedStateMachine
     {
         var reader = new WireReader(command);
         var step = ZoneWire.ReadStep(ref reader);
-        var before = this[step.Object];
-        var row = _rules.Apply(before, step);
-        if (ReferenceEquals(row, before))
+        var oldRow = this[step.Object];
+        var row = _rules.Apply(oldRow, step);
+        if (ReferenceEquals(row, oldRow))
         {
             return;
         }
 
-        var entry = Change(step.Object);
-        row = before.Serves ? row with { State = StateOf(step.Object) } : row;
+        var entry = EntryToChange(step.Object);
+        row = oldRow.Serves ? row with { State = StateOf(step.Object) } : row;
         if (!IsSmallEnoughToMove(step.Object, row.State))
         {
             return;
@@ -99,10 +101,10 @@ internal sealed partial class GroupTable : IPartedStateMachine
         Load(watched);
         changes?.Before(entry.Key);
         Unload(entry);
-        entry.Take(row);
-        Count(entry);
+        entry.SetRow(row);
+        UpdateMemoryUse(entry);
         NoteResults(entry);
-        Report(entry);
+        ReportDecided(entry);
         Load(watched);
         changes?.After(entry.Key);
         _changed.Add((entry.Key, entry.Row));
@@ -113,7 +115,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
     {
         foreach (var key in keys)
         {
-            Load(isRead ? _byKey.GetValueOrDefault(key) : Write(key));
+            Load(isRead ? _byKey.GetValueOrDefault(key) : EntryToWrite(key));
             (isRead ? null : Changes)?.Before(key);
         }
 
@@ -123,7 +125,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
             NoteResults(_byKey[keys[0]]);
             foreach (var key in keys)
             {
-                Report(_byKey[key]);
+                ReportDecided(_byKey[key]);
                 Changes?.After(key);
             }
         }
@@ -155,14 +157,14 @@ internal sealed partial class GroupTable : IPartedStateMachine
     /// <summary>The present state of an object that has a row.</summary>
     public byte[] StateOf(ObjectKey key)
     {
-        if (_byKey[key].Stored is { } stored)
+        if (_byKey[key].UnloadedState is { } stored)
         {
             return stored;
         }
 
         _writer.Clear();
         _objects.WriteObject(key, _writer);
-        return _writer.WrittenSpan.SequenceEqual(_absent) ? [] : _writer.ToArray();
+        return _writer.WrittenSpan.SequenceEqual(_absentState) ? [] : _writer.ToArray();
     }
 
     /// <summary>Whether a state is small enough to move. An entry larger than a frame would stop the group.</summary>
@@ -188,18 +190,18 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
     private void Load(Entry? entry)
     {
-        if (entry?.Stored is { } state)
+        if (entry?.UnloadedState is { } state)
         {
-            _objects.ReadObject(entry.Key, state.Length == 0 ? _absent : state);
-            entry.Stored = null;
-            Count(entry);
+            _objects.ReadObject(entry.Key, state.Length == 0 ? _absentState : state);
+            entry.UnloadedState = null;
+            UpdateMemoryUse(entry);
         }
     }
 
-    private Entry Write(ObjectKey key)
+    private Entry EntryToWrite(ObjectKey key)
     {
         var known = _entries.Count;
-        var entry = Change(key);
+        var entry = EntryToChange(key);
         var isCopied = _rules.HasCopies && _group != ZoneRules.Wide;
         if (isCopied)
         {
@@ -215,7 +217,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
     }
 
     /// <summary>The entry of an object that is about to change.</summary>
-    private Entry Change(ObjectKey key)
+    private Entry EntryToChange(ObjectKey key)
     {
         if (!_byKey.TryGetValue(key, out var entry))
         {
@@ -249,8 +251,8 @@ internal sealed partial class GroupTable : IPartedStateMachine
         {
             saved = _save?.Invoke(entry) ?? 0;
             Unload(entry);
-            entry.Take(entry.Row with { State = state });
-            Count(entry);
+            entry.SetRow(entry.Row with { State = state });
+            UpdateMemoryUse(entry);
 
             // The owners role also holds the rows, including the states of objects that are not served.
             _changed.Add((entry.Key, entry.Row));
@@ -262,10 +264,10 @@ internal sealed partial class GroupTable : IPartedStateMachine
     private void NoteResults(Entry entry) => _expiry?.Note(
         entry.Key, entry.Encoded is { } state ? _objects.ResultBytes(state) : _objects.ResultBytes(entry.Key));
 
-    private void Report(Entry entry) =>
+    private void ReportDecided(Entry entry) =>
         Decided?.Invoke(entry.Key, entry.Encoded, entry.Row.Serves ? _group : entry.Row.Zone);
 
-    private void Count(Entry entry)
+    private void UpdateMemoryUse(Entry entry)
     {
         var bytes = entry.Key.Length + (entry.Encoded?.Length ?? 0);
         _objects.CountBytes(bytes - entry.CountedBytes);
@@ -274,9 +276,9 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
     private void Unload(Entry entry)
     {
-        if (entry.Stored is null)
+        if (entry.UnloadedState is null)
         {
-            _objects.ReadObject(entry.Key, _absent);
+            _objects.ReadObject(entry.Key, _absentState);
         }
     }
 
@@ -289,14 +291,14 @@ internal sealed partial class GroupTable : IPartedStateMachine
         public Row Row { get; set; } = Row.Unknown;
 
         /// <summary>The encoded state until its first use. Lazy loading makes installing a snapshot fast.</summary>
-        public byte[]? Stored { get; set; } = [];
+        public byte[]? UnloadedState { get; set; } = [];
 
         /// <summary>The state that the table itself holds; null if only the state machine has it.</summary>
-        public byte[]? Encoded => Row.Serves ? Stored : Row.State;
+        public byte[]? Encoded => Row.Serves ? UnloadedState : Row.State;
 
         /// <summary>The bytes of this entry that count towards the replica's memory use.</summary>
         public int CountedBytes { get; set; }
 
-        public void Take(Row row) => (Stored, Row) = (row.State, row.Serves ? row with { State = [] } : row);
+        public void SetRow(Row row) => (UnloadedState, Row) = (row.State, row.Serves ? row with { State = [] } : row);
     }
 }

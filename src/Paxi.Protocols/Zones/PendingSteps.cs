@@ -3,9 +3,10 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// Schedules and retries the pending steps (see ZoneMessages.cs), at most one for each object. Steps share the logs
-/// with client commands, so a window limits the bytes in flight. Each kind of step has its own window for each group,
-/// so that a dead zone delays no other, and copies delay no step that a client waits for.
+/// Schedules and retries the steps that this replica must send, at most one for each object. A step is a log command
+/// that moves or copies an object between groups (see ZoneMessages.cs). Steps share the logs with client commands, so a
+/// window limits the bytes in flight. Each kind of step has its own window for each group, so that a dead zone delays
+/// no other, and copies delay no step that a client waits for.
 /// </summary>
 /// <param name="retry">The delay after the first attempt. It doubles up to eight times this value.</param>
 internal sealed class PendingSteps(TimeSpan retry)
@@ -24,7 +25,7 @@ internal sealed class PendingSteps(TimeSpan retry)
     /// <summary>The pending steps by due time, except those that wait for room in their window.</summary>
     private readonly SortedSet<Open> _byTime = new(ByTime);
 
-    private long _numbers;
+    private long _lastNumber;
 
     public int Count => _open.Count;
 
@@ -50,9 +51,10 @@ internal sealed class PendingSteps(TimeSpan retry)
 
         if (pendingStep is not null)
         {
-            var way = (pendingStep.Group, pendingStep.Step.Verb);
-            var window = _windows.GetValueOrDefault(way) ?? (_windows[way] = new Window());
-            _open.Add(key, open = new Open(pendingStep, window, ++_numbers, from) { Due = from + pendingStep.Delay });
+            var windowKey = (pendingStep.Group, pendingStep.Step.Verb);
+            var window = _windows.GetValueOrDefault(windowKey) ?? (_windows[windowKey] = new Window());
+            _open.Add(
+                key, open = new Open(pendingStep, window, ++_lastNumber, from) { Due = from + pendingStep.Delay });
             _byTime.Add(open);
         }
     }
@@ -73,7 +75,7 @@ internal sealed class PendingSteps(TimeSpan retry)
             if (_open.GetValueOrDefault(key) is { PendingStep.IsCopy: true, Bytes: > 0 } open)
             {
                 open.Tries = 0;
-                Move(open, now);
+                Reschedule(open, now);
                 SetSize(open, 0);
             }
         }
@@ -84,6 +86,7 @@ internal sealed class PendingSteps(TimeSpan retry)
     {
         if (_open.GetValueOrDefault(large.Object) is { PendingStep.IsCopy: true, Bytes: > 0 } open)
         {
+            // The size is not 0, which would mean that the step has not been admitted.
             SetSize(open, 1);
         }
     }
@@ -95,7 +98,7 @@ internal sealed class PendingSteps(TimeSpan retry)
         foreach (var open in _byTime.Where(open => group is null || open.PendingStep.Group == group).ToArray())
         {
             open.Tries = 0;
-            Move(open, now);
+            Reschedule(open, now);
         }
     }
 
@@ -114,7 +117,7 @@ internal sealed class PendingSteps(TimeSpan retry)
 
             var pendingStep = open.PendingStep.Instead is var (after, other) && now - open.Since > after ? other : open.PendingStep;
             due.Add(open.Tries % 2 == 0 ? pendingStep : pendingStep with { IsDetour = true });
-            Move(open, now + (retry * (1 << (int)Math.Min(open.Tries++, MaxDoublings))));
+            Reschedule(open, now + (retry * (1 << (int)Math.Min(open.Tries++, MaxDoublings))));
         }
 
         return due;
@@ -138,7 +141,7 @@ internal sealed class PendingSteps(TimeSpan retry)
         }
     }
 
-    private void Move(Open open, TimeSpan due)
+    private void Reschedule(Open open, TimeSpan due)
     {
         _byTime.Remove(open);
         open.Due = due;

@@ -9,8 +9,9 @@ using Paxi.Protocols.Common;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// Routes each command to the group that should serve it, and asks the steal policy whether local objects should move
-/// (see ZoneMessages.cs). Its views may be stale, which costs hops but is safe: see <see cref="GroupState"/>.
+/// Routes each command to the Paxos group that should serve it, and asks the steal policy whether local objects should
+/// move to another zone (see ZoneMessages.cs). Its views of where objects are may be stale. That costs hops, but is
+/// safe, because <see cref="GroupState"/> checks again at execution.
 /// </summary>
 /// <param name="groups">The groups by zone number.</param>
 /// <param name="review">Called for each object for which a command starts or stops waiting.</param>
@@ -26,8 +27,8 @@ internal sealed class Router(
     /// <summary>A command is dropped after this wait, because its client has retried or given up by then.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
-    private static readonly ObjectKey[] Nameless = [default];
-    private static readonly byte[] NoRead = [.. "only a read can be answered outside the log"u8];
+    private static readonly ObjectKey[] DefaultObject = [default];
+    private static readonly byte[] NotAReadError = [.. "only a read can be answered outside the log"u8];
 
     private readonly ReplicaContext _context = context;
     private readonly ZoneRules _rules = options.Rules;
@@ -56,17 +57,17 @@ internal sealed class Router(
     {
         foreach (var (command, objects, until, waitedIn) in waiters)
         {
-            var (group, isOver) = (GroupFor(objects, FirstBody(command).Span, command.Asked), until <= now);
+            var (group, isExpired) = (GroupFor(objects, FirstBody(command).Span, command.Asked), until <= now);
             if (group.IsLedHere && IsServedBy(group.Zone))
             {
                 group.Serve(command);
-                Hit(group, FirstBody(command).Span, command.Asked, now);
+                RecordAccess(group, FirstBody(command).Span, command.Asked, now);
             }
             else if (!group.IsLedHere)
             {
-                group.Serve(isOver ? command : new Request(command.Block, command.Asked, 0));
+                group.Serve(isExpired ? command : new Request(command.Block, command.Asked, 0));
             }
-            else if (waitedIn is null || !isOver)
+            else if (waitedIn is null || !isExpired)
             {
                 Hold(new Waiter(command, objects, waitedIn is null ? now + MaxWait : until, group.Zone));
             }
@@ -83,10 +84,10 @@ internal sealed class Router(
     {
         if (Mode != ReadMode.Log && (body.IsEmpty || !_context.OwnStateMachine.IsReadOnly(body.Span)))
         {
-            return (CommandStatus.Invalid, NoRead);
+            return (CommandStatus.Invalid, NotAReadError);
         }
 
-        _block.Add((sequence, body, objects.Count == 0 ? Nameless : [.. objects]));
+        _block.Add((sequence, body, objects.Count == 0 ? DefaultObject : [.. objects]));
         return null;
     }
 
@@ -142,7 +143,7 @@ internal sealed class Router(
             else if (group.IsLedHere ? IsServedBy(group.Zone) : hops < HopsBeforePause)
             {
                 Part(group.Zone, isStale: false).Add((sequence, body));
-                Hit(group, body.Span, asked, now);
+                RecordAccess(group, body.Span, asked, now);
             }
             else
             {
@@ -197,7 +198,7 @@ internal sealed class Router(
     /// Reports an access to the steal policy, and requests the move that it chooses. An object does not move while a
     /// transaction waits with it for other objects, or to a zone without a leader.
     /// </summary>
-    private void Hit(ZoneGroup group, ReadOnlySpan<byte> command, ReplicaId asked, TimeSpan now)
+    private void RecordAccess(ZoneGroup group, ReadOnlySpan<byte> command, ReplicaId asked, TimeSpan now)
     {
         if (!group.IsLedHere || options.Policy is null || !_rules.HandsOver(group.Zone) || KeepsOwner(command))
         {

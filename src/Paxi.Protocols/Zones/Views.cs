@@ -3,7 +3,10 @@ using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>The owners role's copy of the rows of this replica's two groups (see ZoneMessages.cs).</summary>
+/// <summary>
+/// Where each object is served, as far as this replica knows. It is the owners role's copy of the rows (one record per
+/// object) of the replica's two groups: that of its zone, and the "wide" group of all replicas.
+/// </summary>
 /// <param name="here">The replica's zone.</param>
 internal sealed class Views(int here, ZoneRules rules)
 {

@@ -25,7 +25,7 @@ internal sealed class WaitingCommands(int maxCommands)
     private readonly SortedSet<Waiter> _all = new(ByTime);
     private readonly Dictionary<ObjectKey, SortedSet<Waiter>> _byObject = [];
     private long _bytes;
-    private long _numbers;
+    private long _lastNumber;
 
     public int Count => _all.Count;
 
@@ -42,7 +42,7 @@ internal sealed class WaitingCommands(int maxCommands)
             return false;
         }
 
-        waiter = waiter with { Number = ++_numbers };
+        waiter = waiter with { Number = ++_lastNumber };
         _all.Add(waiter);
         _bytes += SizeOf(waiter);
         foreach (var key in waiter.Objects)

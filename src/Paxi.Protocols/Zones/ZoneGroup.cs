@@ -6,7 +6,7 @@ using Paxi.Protocols.PaxosGroups;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>Tracks a local or remote group's leader, and sends it commands and steps (ZoneMessages.cs).</summary>
+/// <summary>The proxy for a local or remote Paxos group: tracks its leader, and sends it commands and steps.</summary>
 /// <param name="actor">Holds requests while there is no leader, and returns them if the leader is remote.</param>
 internal sealed class ZoneGroup(ReplicaContext context, int zone, IActorRef actor)
 {

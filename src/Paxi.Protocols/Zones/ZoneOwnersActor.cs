@@ -14,8 +14,9 @@ using Paxi.Protocols.PaxosGroups;
 namespace Paxi.Protocols.Zones;
 
 /// <summary>
-/// The owners role of <c>vpaxos</c> and <c>wankeeper</c>. It starts a replica's groups, acts as their gateway, routes
-/// commands, and sends the steps that move objects. ZoneMessages.cs describes the design and its terms.
+/// The owners role of <c>vpaxos</c> and <c>wankeeper</c>, in which each zone is a Paxos group, and the "wide" group of
+/// all replicas moves objects between zones. It starts a replica's groups, acts as their gateway, routes commands, and
+/// sends "steps", the log commands that move objects. ZoneMessages.cs describes the design.
 /// </summary>
 internal sealed class ZoneOwnersActor : RoleActor
 {
@@ -49,7 +50,7 @@ internal sealed class ZoneOwnersActor : RoleActor
     {
         (_context, _options) = (context, options);
         _views = new Views(context.Self.Zone, options.Rules);
-        _router = new Router(context, options, _views, _groups, Review);
+        _router = new Router(context, options, _views, _groups, PlanNextStep);
         _pendingSteps = new PendingSteps(2 * options.Paxos.RetransmitInterval);
         _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
         if (options.Rules.HasCopies)
@@ -61,7 +62,7 @@ internal sealed class ZoneOwnersActor : RoleActor
         }
     }
 
-    private ZoneGroup Own => _groups[_context.Self.Zone];
+    private ZoneGroup LocalGroup => _groups[_context.Self.Zone];
 
     private IActorRef Gateway => _context.Role(KernelRoles.Gateway);
 
@@ -77,7 +78,10 @@ internal sealed class ZoneOwnersActor : RoleActor
             ExpiryTick.Instance, ExpiryTick.Instance, retention, ResultExpiry.IntervalOf(retention));
         foreach (var (zone, plan) in _options.Groups(_context))
         {
-            var context = _context.WithOwnRoles() with { ReplicatedState = (machine, limits) => StateOf(zone, machine, limits, self) };
+            var context = _context.WithOwnRoles() with
+            {
+                ReplicatedState = (machine, limits) => CreateState(zone, machine, limits, self),
+            };
             context.Add(KernelRoles.Gateway, self);
             _context.Observer.Placed(_context.Self, plan.Log, plan.Quorums);
             var props = GroupActor.Props(context, _options.Paxos, plan).WithDispatcher(Dispatchers.Roles);
@@ -111,7 +115,7 @@ internal sealed class ZoneOwnersActor : RoleActor
                 _views.Take(restored);
                 OnRows(restored.Rows.Keys);
                 break;
-            case Steps steps when IsSane(steps):
+            case Steps steps when IsValid(steps):
                 _groups[steps.Group].Propose(steps);
                 break;
             case Copied copied:
@@ -123,14 +127,14 @@ internal sealed class ZoneOwnersActor : RoleActor
                 _router.Resume(_router.Waiting.TakeUntil(Now), Now);
                 break;
             default:
-                OnGroups(message);
+                OnControlMessage(message);
                 break;
         }
 
         SendWhatIsDue();
     }
 
-    private void OnGroups(object message)
+    private void OnControlMessage(object message)
     {
         switch (message)
         {
@@ -158,7 +162,7 @@ internal sealed class ZoneOwnersActor : RoleActor
                 break;
             case ExpiryTick:
                 _groups[ZoneRules.Wide].Read(new ExpiryQuery());
-                Own.Read(new ExpiryQuery());
+                LocalGroup.Read(new ExpiryQuery());
                 break;
             case ExpiryDue due:
                 _groups[due.Group].Propose([Step.Expire], isDetour: false);
@@ -210,14 +214,14 @@ internal sealed class ZoneOwnersActor : RoleActor
         }
     }
 
-    private GroupState StateOf(int zone, IStateMachine machine, SessionLimits limits, IActorRef owners)
+    private GroupState CreateState(int zone, IStateMachine machine, SessionLimits limits, IActorRef owners)
     {
         var objects = (IObjectStateMachine)machine;
         var states = _context.ObjectStates(objects, limits);
         var table = new GroupTable(
             zone, _options.Rules, states, owners.Tell, _options.ResultRetention, static () => Now)
         {
-            Decided = (key, state, group) => states.ReportDecided(key, state, FirstOf(group), Now),
+            Decided = (key, state, group) => states.ReportDecided(key, state, FirstMemberOf(group), Now),
             Changes = _options.Rules.HasCopies ? new ObjectChanges(_context, machine) : null,
         };
         _context.CountTowardsQuota(() => table.OverheadBytes);
@@ -225,7 +229,7 @@ internal sealed class ZoneOwnersActor : RoleActor
     }
 
     /// <summary>The replica that expires the keys of a group. It need not lead, so this needs no election.</summary>
-    private ReplicaId FirstOf(int group)
+    private ReplicaId FirstMemberOf(int group)
     {
         foreach (var member in _context.Members)
         {
@@ -238,7 +242,7 @@ internal sealed class ZoneOwnersActor : RoleActor
         return _context.Members[0];
     }
 
-    private bool IsSane(Steps steps) =>
+    private bool IsValid(Steps steps) =>
         _groups.ContainsKey(steps.Group) && steps.Commands.Count > 0 && steps.Commands.All(step => _groups.ContainsKey(step.Zone));
 
     /// <summary>Resumes commands before it plans steps, so that an object serves them before it moves again.</summary>
@@ -251,7 +255,7 @@ internal sealed class ZoneOwnersActor : RoleActor
 
         foreach (var key in objects)
         {
-            Review(key);
+            PlanNextStep(key);
         }
     }
 
@@ -264,9 +268,9 @@ internal sealed class ZoneOwnersActor : RoleActor
             _router.Resume(_router.Waiting.TakeUntil(TimeSpan.MaxValue), Now);
         }
 
-        if (news.Leader is not null && Own.IsLedHere)
+        if (news.Leader is not null && LocalGroup.IsLedHere)
         {
-            _pendingSteps.RetryNow(group == Own ? null : group.Zone, Now);
+            _pendingSteps.RetryNow(group == LocalGroup ? null : group.Zone, Now);
         }
     }
 
@@ -282,7 +286,7 @@ internal sealed class ZoneOwnersActor : RoleActor
         }
     }
 
-    private void Review(ObjectKey key)
+    private void PlanNextStep(ObjectKey key)
     {
         var view = _views[key];
         if (_router.Waiting.NeededIn(key) is { } group && _options.Rules.Fetch(view, group) is { } fetch)
@@ -291,7 +295,7 @@ internal sealed class ZoneOwnersActor : RoleActor
             return;
         }
 
-        var wait = Own.IsLedHere ? TimeSpan.Zero : TimeoutsUntilFollowersHelp * _options.Paxos.ElectionTimeout;
+        var wait = LocalGroup.IsLedHere ? TimeSpan.Zero : TimeoutsUntilFollowersHelp * _options.Paxos.ElectionTimeout;
         _pendingSteps.Set(key, _options.Rules.NextStep(view), Now + wait);
     }
 
@@ -314,7 +318,7 @@ internal sealed class ZoneOwnersActor : RoleActor
         {
             if (alike.Key.IsCopy)
             {
-                Own.Read(new CopyQuery([.. alike]));
+                LocalGroup.Read(new CopyQuery([.. alike]));
             }
             else
             {
@@ -350,10 +354,10 @@ internal sealed class ZoneOwnersActor : RoleActor
             (StatusKeys.Ballots, string.Join(' ', _byNumber.Select(static group => group.Ballot))),
             (StatusKeys.Owned, owners.FirstOrDefault(owner => owner.Key == _context.Self).Value),
             (StatusKeys.Owners, string.Join(' ', owners.Select(static owner => $"{owner.Key}={owner.Value}"))),
-            (StatusKeys.StealsPerMinute, Own.IsLedHere ? _views.Arrivals.Count(Now) : 0),
+            (StatusKeys.StealsPerMinute, LocalGroup.IsLedHere ? _views.Arrivals.Count(Now) : 0),
             (StatusKeys.Objects, _options.Rules.HasCopies
                 ? _views.Counts.Values.Sum()
-                : _views.Counts.GetValueOrDefault(Own.Zone)),
+                : _views.Counts.GetValueOrDefault(LocalGroup.Zone)),
             ("waiting", _router.Waiting.Count),
             ("steps_due", _pendingSteps.Count),
             ("refused", _refused));
