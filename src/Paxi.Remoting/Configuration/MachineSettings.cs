@@ -3,7 +3,10 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>The own settings of a node or client that gets further ones from a running cluster.</summary>
+/// <summary>
+/// The local settings, such as TLS and access rules, of a node or client that gets the cluster-wide settings from a
+/// running cluster.
+/// </summary>
 internal sealed class MachineSettings
 {
     private MachineSettings(HoconFile? file, SettingsOverrides overrides, string source)

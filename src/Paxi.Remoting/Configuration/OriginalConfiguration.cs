@@ -49,7 +49,7 @@ internal static partial class OriginalConfiguration
             else if (Reference.Section().Root.GetObject().Items.ContainsKey(name.ToLowerInvariant()))
             {
                 // Ignoring "tls" or "access" would start an unprotected server.
-                throw Wrong(file, name, "is a setting of this program; move it into an object \"paxi\"");
+                throw Error(file, name, "is a setting of this program; move it into an object \"paxi\"");
             }
             else
             {
@@ -121,7 +121,7 @@ internal static partial class OriginalConfiguration
     {
         if (!value.IsObject())
         {
-            throw Wrong(file, name, "must be an object that maps replica IDs to addresses");
+            throw Error(file, name, "must be an object that maps replica IDs to addresses");
         }
 
         var replicas = new SortedDictionary<ReplicaId, string>();
@@ -129,7 +129,7 @@ internal static partial class OriginalConfiguration
         {
             if (!ReplicaId.TryParse(key, out var id) || id.ToString() != key)
             {
-                throw Wrong(file, key, "is not a replica ID; it must be ZONE.NODE, such as \"1.1\"");
+                throw Error(file, key, "is not a replica ID; it must be ZONE.NODE, such as \"1.1\"");
             }
 
             replicas.Add(id, Text(file, key, address));
@@ -148,13 +148,13 @@ internal static partial class OriginalConfiguration
 
         return NodeAddress().Match(text) is { Success: true } match
             ? $"{ReplicaAddresses.Plain}://{PaxiSettings.SystemName}@{match.Groups["place"].Value}"
-            : throw Wrong(file, id.ToString(), $"has the address \"{Printable(text)}\"; it must be tcp://HOST:PORT");
+            : throw Error(file, id.ToString(), $"has the address \"{Printable(text)}\"; it must be tcp://HOST:PORT");
     }
 
     private static string Text(HoconFile file, string name, HoconValue value) =>
-        value.IsString() && value.GetString() is { } text ? text : throw Wrong(file, name, "must have a single value");
+        value.IsString() && value.GetString() is { } text ? text : throw Error(file, name, "must have a single value");
 
-    private static ConfigurationException Wrong(HoconFile file, string name, string what) =>
+    private static ConfigurationException Error(HoconFile file, string name, string what) =>
         new($"\"{Printable(name)}\" {what} ({file.Locate(name)})");
 
     private static string Printable(string text) =>

@@ -35,7 +35,7 @@ internal static class ReplicaAddresses
         {
             var key = $"paxi.address.\"{id}\" = {text}";
             var address = ParseRemote(key, text, file.Locate(id.ToString()), anySystem);
-            Take(taken, address.Host, address.Port!.Value, key, file);
+            Reserve(taken, address.Host, address.Port!.Value, key, file);
             remote.Add((id, address));
         }
 
@@ -54,7 +54,7 @@ internal static class ReplicaAddresses
     public static ReplicaAddress ReadOwn(HoconFile file, ReplicaId id, Address address)
     {
         var taken = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        Take(taken, address.Host, address.Port!.Value, $"{NodeFile.Tcp}.port", file);
+        Reserve(taken, address.Host, address.Port!.Value, $"{NodeFile.Tcp}.port", file);
         return WithServed(file, [(id, address)], taken, id)[0];
     }
 
@@ -83,7 +83,7 @@ internal static class ReplicaAddresses
                 }
 
                 var uri = ParseRest(key, text, file.Locate(name));
-                Take(taken, uri.Host, uri.Port, key, file);
+                Reserve(taken, uri.Host, uri.Port, key, file);
                 served.Add(id, uri);
             }
 
@@ -170,25 +170,25 @@ internal static class ReplicaAddresses
         }
         catch (Exception fault) when (fault is UriFormatException or ArgumentException or FormatException)
         {
-            throw Wrong(key, $"it must be {Form}", where);
+            throw Error(key, $"it must be {Form}", where);
         }
 
         if (address.Protocol is not (Plain or Secure) || string.IsNullOrEmpty(address.Host)
             || address.Port is null or < 1 or > 65535 || !text.EndsWith($":{address.Port}", StringComparison.Ordinal))
         {
-            throw Wrong(key, $"it must be {Form}", where);
+            throw Error(key, $"it must be {Form}", where);
         }
 
         if (address.System != PaxiSettings.SystemName && !anySystem)
         {
-            throw Wrong(
+            throw Error(
                 key, $"the actor system must be named {PaxiSettings.SystemName}, not {address.System}: {Form}", where);
         }
 
         if (IPAddress.TryParse(address.Host.Trim('[', ']'), out var ip)
             && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)))
         {
-            throw Wrong(
+            throw Error(
                 key,
                 "other nodes cannot connect to this address; use one that they can reach, "
                     + "and set akka.remote.dot-netty.tcp.hostname to listen on all interfaces",
@@ -204,7 +204,7 @@ internal static class ReplicaAddresses
             || uri.Host.Length == 0 || uri.Port is < 1 or > 65535
             || uri.PathAndQuery != "/" || uri.UserInfo.Length > 0 || uri.Fragment.Length > 0)
         {
-            throw Wrong(key, "it must be http://HOST:PORT", where);
+            throw Error(key, "it must be http://HOST:PORT", where);
         }
 
         return uri;
@@ -252,7 +252,7 @@ internal static class ReplicaAddresses
         }
     }
 
-    private static void Take(Dictionary<string, string> taken, string host, int port, string key, HoconFile file)
+    private static void Reserve(Dictionary<string, string> taken, string host, int port, string key, HoconFile file)
     {
         var place = string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");
         if (!taken.TryAdd(place, key))
@@ -262,6 +262,6 @@ internal static class ReplicaAddresses
         }
     }
 
-    private static ConfigurationException Wrong(string key, string what, string? where) =>
+    private static ConfigurationException Error(string key, string what, string? where) =>
         new($"{key}: {what}{(where is null ? "" : $" ({where})")}");
 }

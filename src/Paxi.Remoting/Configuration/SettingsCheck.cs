@@ -52,7 +52,7 @@ internal static class SettingsCheck
         {
             if (file.Content.GetString($"akka.{key}") is { } level && !SettingKind.LogLevel.Accepts(level))
             {
-                Throw(file, Wrong($"akka.{key}", key, level, SettingKind.LogLevel));
+                Throw(file, Error($"akka.{key}", key, level, SettingKind.LogLevel));
             }
         }
     }
@@ -142,7 +142,7 @@ internal static class SettingsCheck
 
         var kind = SettingKind.Of(path, key, standard);
         var text = SettingKind.TextOf(path, value);
-        return text is null || !kind.Accepts(text) ? Wrong($"paxi.{path}", key, text, kind) : null;
+        return text is null || !kind.Accepts(text) ? Error($"paxi.{path}", key, text, kind) : null;
     }
 
     private static SettingFault? FindHomesFault(string key, HoconValue value)
@@ -159,7 +159,7 @@ internal static class SettingsCheck
     }
 
     /// <param name="text">Null if the value is a section or a list.</param>
-    private static SettingFault Wrong(string path, string key, string? text, SettingKind kind) =>
+    private static SettingFault Error(string path, string key, string? text, SettingKind kind) =>
         new(key, $"{path} {(text is null ? "is a section or list" : $"= {OneLine(text)}")}: it must be {kind.MayBe}");
 
     private static string OneLine(string text) =>

@@ -13,12 +13,12 @@ namespace Paxi.Actors.Configuration;
 internal static class SettingsLoader
 {
     /// <summary>Sections whose keys Akka reads.</summary>
-    private static readonly string[] OfAkka = ["akka", "paxi.dispatcher", "paxi.client.dispatcher"];
+    private static readonly string[] AkkaSections = ["akka", "paxi.dispatcher", "paxi.client.dispatcher"];
 
     /// <inheritdoc cref="PaxiSettings.Load"/>
     public static PaxiSettings Load(string? configPath, SettingsOverrides overrides, bool anySystem = false)
     {
-        var local = Local(overrides);
+        var local = LocalReplicas(overrides);
         CheckOptions(overrides);
         var path = configPath ?? PaxiSettings.DefaultFile;
         if (configPath is null && !File.Exists(path) && local is { } replicas)
@@ -33,9 +33,9 @@ internal static class SettingsLoader
     /// <inheritdoc cref="PaxiSettings.Parse"/>
     public static PaxiSettings Parse(string source, string text, SettingsOverrides overrides)
     {
-        var local = Local(overrides);
+        var local = LocalReplicas(overrides);
         CheckOptions(overrides);
-        return FromFile(source, Checked(HoconFile.Parse(source, text)), local, overrides);
+        return FromFile(source, TranslateAndCheck(HoconFile.Parse(source, text)), local, overrides);
     }
 
     /// <param name="local">The replicas that take the place of the file's; null for none.</param>
@@ -81,17 +81,17 @@ internal static class SettingsLoader
             throw new ConfigurationException("--config needs the name of a file");
         }
 
-        return Checked(HoconFile.Load(path));
+        return TranslateAndCheck(HoconFile.Load(path));
     }
 
-    private static HoconFile Checked(HoconFile file)
+    private static HoconFile TranslateAndCheck(HoconFile file)
     {
         OriginalConfiguration.Translate(file);
         YesAndNo.Translate(file.Content);
         SettingsCheck.Check(file);
-        foreach (var open in OfAkka.Where(file.Content.HasPath))
+        foreach (var akkaSection in AkkaSections.Where(file.Content.HasPath))
         {
-            DropNulls(file.Content.GetValue(open).GetObject());
+            DropNulls(file.Content.GetValue(akkaSection).GetObject());
         }
 
         return file;
@@ -136,7 +136,7 @@ internal static class SettingsLoader
         }
     }
 
-    private static ImmutableArray<ReplicaAddress>? Local(SettingsOverrides overrides) =>
+    private static ImmutableArray<ReplicaAddress>? LocalReplicas(SettingsOverrides overrides) =>
         (overrides.Zones, overrides.Nodes) switch
         {
             (null, null) => null,
@@ -177,9 +177,9 @@ internal static class SettingsLoader
             replicas = ReplicaAddresses.WithEtcd(replicas, port);
         }
 
-        var front = ConfigurationFactory.ParseString(Front(replicas, overrides));
+        var overriding = ConfigurationFactory.ParseString(OverridesAsHocon(replicas, overrides));
         var setsHistory = written.HasPath("store.history-bytes");
-        var section = Reference.Section(written.IsEmpty ? front : front.WithFallback(written));
+        var section = Reference.Section(written.IsEmpty ? overriding : overriding.WithFallback(written));
         return Create(source, replicas, section, akka, overrides, access) with { SetsHistoryBytes = setsHistory };
     }
 
@@ -214,14 +214,14 @@ internal static class SettingsLoader
     /// <summary>The files of TLS that a section <c>paxi</c> and the command line name.</summary>
     public static TlsFiles? ReadTls(Config written, SettingsOverrides overrides)
     {
-        var front = Front([], overrides);
-        return TlsFiles.Of(front.Length == 0 ? written
-            : written.IsEmpty ? ConfigurationFactory.ParseString(front)
-            : ConfigurationFactory.ParseString(front).WithFallback(written));
+        var overriding = OverridesAsHocon([], overrides);
+        return TlsFiles.Of(overriding.Length == 0 ? written
+            : written.IsEmpty ? ConfigurationFactory.ParseString(overriding)
+            : ConfigurationFactory.ParseString(overriding).WithFallback(written));
     }
 
     /// <summary>The HOCON text that overrides the file's section.</summary>
-    private static string Front(ImmutableArray<ReplicaAddress> replicas, SettingsOverrides overrides)
+    private static string OverridesAsHocon(ImmutableArray<ReplicaAddress> replicas, SettingsOverrides overrides)
     {
         var text = new StringBuilder();
         (string, string?)[] options =

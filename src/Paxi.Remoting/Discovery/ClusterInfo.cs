@@ -63,7 +63,7 @@ internal sealed partial record ClusterInfo(
 
     /// <summary>
     /// The nodes that have recently sent an <see cref="IdClaim"/> for <see cref="From"/>. Null on disk and before the
-    /// replica starts. The links recognize da70e9b6 by this list, because no older release sends it.
+    /// replica starts. The links recognize the previous release (da70e9b6) by this list, because no older one sends it.
     /// </summary>
     public ImmutableArray<Address>? IdClaims { get; init; }
 
@@ -174,7 +174,7 @@ internal sealed partial record ClusterInfo(
             json.WriteStartObject("sources");
             WriteKeys(json, "own", [.. Settings.Keys.Except(InheritedKeys)]);
 
-            // da70e9b6 requires these two lists.
+            // The previous release (da70e9b6) requires these two lists.
             WriteKeys(json, "deleted", []);
             WriteKeys(json, "untraced", []);
             json.WriteEndObject();
@@ -259,17 +259,18 @@ internal sealed partial record ClusterInfo(
 
     private static ReplicaAddress Replica(JsonElement replica) => new(
         Id(replica.GetProperty("id")),
-        Usable(Contact.FindActorSystem(Text(replica.GetProperty("address")))).Remote,
+        RequireUsable(Contact.FindActorSystem(Text(replica.GetProperty("address")))).Remote,
         replica.GetProperty("http_address") is { ValueKind: not JsonValueKind.Null } rest
-            ? Place(rest, Contact.HttpScheme).Rest
+            ? ReadContact(rest, Contact.HttpScheme).Rest
             : null)
     {
-        Etcd = replica.TryGetProperty("etcd_address", out var etcd) ? Place(etcd, Contact.HttpScheme).Rest : null,
+        Etcd = replica.TryGetProperty("etcd_address", out var etcd) ? ReadContact(etcd, Contact.HttpScheme).Rest : null,
     };
 
-    private static Contact Place(JsonElement text, string scheme) => Usable(Contact.Find(Text(text), scheme));
+    private static Contact ReadContact(JsonElement text, string scheme) =>
+        RequireUsable(Contact.Find(Text(text), scheme));
 
-    private static Contact Usable(Contact? place) =>
+    private static Contact RequireUsable(Contact? place) =>
         place is not null && !Contact.IsAny(place.Host) ? place : throw new FormatException();
 
     private static ImmutableArray<ReplicaId> Ids(JsonElement ids) =>

@@ -43,13 +43,13 @@ internal sealed partial record Contact(string Scheme, string Host, int Port)
         return words.Length is 0 or > VoteSet.MaxMembers
             ? throw new ConfigurationException($"{option} takes 1 to {VoteSet.MaxMembers} addresses: {Forms}")
             : [.. words.Select(word =>
-                (anySystem ? Read(word) : Find(word)) ?? throw Wrong(option, word, Forms)).Distinct()];
+                (anySystem ? Read(word) : Find(word)) ?? throw Error(option, word, Forms)).Distinct()];
     }
 
     /// <summary>Parses one address, whose scheme must be the given one or be omitted.</summary>
     /// <exception cref="ConfigurationException">The address is invalid.</exception>
     public static Contact Parse(string option, string text, string scheme) =>
-        Find(text, scheme) ?? throw Wrong(option, text, $"HOST:PORT or {scheme}HOST:PORT");
+        Find(text, scheme) ?? throw Error(option, text, $"HOST:PORT or {scheme}HOST:PORT");
 
     /// <summary>Null unless it is a node's address with the given scheme, with or without TLS, or with none.</summary>
     public static Contact? Find(string text, string? scheme = null)
@@ -90,7 +90,7 @@ internal sealed partial record Contact(string Scheme, string Host, int Port)
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Scheme}{Host}:{Port}");
 
-    private static ConfigurationException Wrong(string option, string text, string forms) =>
+    private static ConfigurationException Error(string option, string text, string forms) =>
         new($"{option} {Show(text)}: it must be {forms}");
 
     /// <summary>Shortens the text, and escapes everything that could control a terminal.</summary>

@@ -32,7 +32,7 @@ internal static class PoolWork
             // The standby thread may be busy with inline work, which can include an application's state machine.
             if (Interlocked.Exchange(ref s_isHelperQueued, 1) == 0)
             {
-                ThreadPool.UnsafeQueueUserWorkItem(static _ => Help(), 0, preferLocal: false);
+                ThreadPool.UnsafeQueueUserWorkItem(static _ => RunAllOnPool(), 0, preferLocal: false);
             }
         }
         else
@@ -76,7 +76,7 @@ internal static class PoolWork
         }
     }
 
-    private static void Help()
+    private static void RunAllOnPool()
     {
         Interlocked.Exchange(ref s_isHelperQueued, 0);
         RunAll();

@@ -78,14 +78,14 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         if (named.Count == 0 && anonymous != Permissions.None && (anonymous | Permissions.Monitor) != OpenAccess.OfOtherMachines)
         {
             // Replicas would be anonymous callers too, so no other list could be enforced.
-            throw Wrong(
+            throw Error(
                 $"{Root}.anonymous must be [read, write] without users; "
                 + $"for other permissions, define a user for the replicas in {Root}.users");
         }
 
         if (named.Count > MaxUsers)
         {
-            throw Wrong($"{Root}.users has {named.Count} users; the limit is {MaxUsers}");
+            throw Error($"{Root}.users has {named.Count} users; the limit is {MaxUsers}");
         }
 
         ImmutableArray<AccessUser> users = [.. named.Select(user => User(user.Key, user.Value, anonymous))];
@@ -106,7 +106,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             {
                 "on" or "true" or "yes" => true,
                 "off" or "false" or "no" or null => false,
-                _ => throw Wrong($"{Root}.open-member-list: it must be on or off"),
+                _ => throw Error($"{Root}.open-member-list: it must be on or off"),
             },
         };
     }
@@ -116,14 +116,14 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         // Otherwise a user who is removed from the file could remain valid.
         if (HasUsers() || PermissionsOf(Root, access, "anonymous") != Permissions.None)
         {
-            throw Wrong($"{Root}.rules-file is set, so move users and anonymous into that file");
+            throw Error($"{Root}.rules-file is set, so move users and anonymous into that file");
         }
 
         var what = $"{Root}.rules-file {path}";
         if (!File.Exists(path) || SecretFile.IsEmptyOrPipe(path)
             || HoconFile.Load(path) is not { IsRegular: true } file)
         {
-            throw Wrong($"{what} is missing, empty or a pipe; write the rules to a regular file");
+            throw Error($"{what} is missing, empty or a pipe; write the rules to a regular file");
         }
 
         foreach (var (key, value) in Entries(what, file.RequireComplete().Content.Root, RuleKeys))
@@ -133,7 +133,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
 
         if (!HasUsers())
         {
-            throw Wrong($"{what} has no users, so every caller would have full access; add a section users");
+            throw Error($"{what} has no users, so every caller would have full access; add a section users");
         }
 
         bool HasUsers() => Entries($"{Root}.users", access.GetValueOrDefault("users"), null).Count > 0;
@@ -145,7 +145,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         var (token, file) = (Text(Root, access, "token"), Text(Root, access, "token-file"));
         if (token is not null && file is not null)
         {
-            throw Wrong($"{Root} has both token and token-file; remove one of them");
+            throw Error($"{Root} has both token and token-file; remove one of them");
         }
 
         return tokenFile is not null ? FromFile("--token-file", tokenFile, "")
@@ -173,7 +173,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
     {
         if (!IsName(name))
         {
-            throw Wrong(
+            throw Error(
                 $"{Root}.users: a name must have 1 to 64 letters, digits and the characters . @ - _, "
                 + $"and must not be {Caller.AnonymousName}");
         }
@@ -185,17 +185,17 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         var kinds = new[] { tokens, hashes, files }.Count(static given => !given.IsEmpty);
         if (kinds > 1 || kinds + passwords.Length + certificates.Length == 0)
         {
-            throw Wrong($"{path} needs one of token, token-sha256 and token-file, a password-file or a certificate");
+            throw Error($"{path} needs one of token, token-sha256 and token-file, a password-file or a certificate");
         }
 
         if (!user.ContainsKey("may") && !user.ContainsKey("keys"))
         {
-            throw Wrong($"{path}.may is missing; write may = [read, write] for all keys, or set keys");
+            throw Error($"{path}.may is missing; write may = [read, write] for all keys, or set keys");
         }
 
         if (hashes.Any(static hex => hex.Length != 64 || !hex.All(char.IsAsciiHexDigit)))
         {
-            throw Wrong(
+            throw Error(
                 $"{path}.token-sha256: it must be 64 hexadecimal digits, as printed by printf %s TOKEN | sha256sum");
         }
 
@@ -226,7 +226,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         ImmutableArray<string> Secrets(string key) =>
             user.TryGetValue(key, out var one) && one.IsString() && string.IsNullOrEmpty(one.GetString()) ? []
             : List(path, user, key) is { Length: <= SecretFile.MaxSecrets } list ? list
-            : throw Wrong($"{path}.{key}: a list can have two entries, the old one and the new one");
+            : throw Error($"{path}.{key}: a list can have two entries, the old one and the new one");
     }
 
     private KeyGrants GrantsOf(string path, Dictionary<string, HoconValue> user, Permissions onAllKeys)
@@ -237,7 +237,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         }
         catch (FormatException fault)
         {
-            throw Wrong($"{path}.keys: {fault.Message}");
+            throw Error($"{path}.keys: {fault.Message}");
         }
     }
 
@@ -251,7 +251,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             {
                 if (!owners.TryAdd(mark, user.Caller.Name) && owners[mark] != user.Caller.Name)
                 {
-                    throw Wrong(
+                    throw Error(
                         $"{Root}.users: {owners[mark]} and {user.Caller.Name} have the same {what}; "
                         + "each needs its own");
                 }
@@ -275,10 +275,10 @@ internal sealed partial class AccessSection(Config section, string source, Func<
 
         var items = value.IsObject()
             ? value.GetObject().Items
-            : throw Wrong($"{path} is a section: write {path} {{ … }}");
+            : throw Error($"{path} is a section: write {path} {{ … }}");
         if (known is not null && items.Keys.FirstOrDefault(key => !known.Contains(key)) is { } unknown)
         {
-            throw Wrong(NearMiss.Find(unknown, known) is { } near
+            throw Error(NearMiss.Find(unknown, known) is { } near
                 ? $"{path}.{unknown} is not a known setting; did you mean {near}?"
                 : $"{path} has an unknown setting; the known settings are {string.Join(", ", known)}");
         }
@@ -289,7 +289,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
     /// <summary>Null when it is missing or empty.</summary>
     private string? Text(string path, Dictionary<string, HoconValue> entries, string key) =>
         !entries.TryGetValue(key, out var value) ? null
-        : !value.IsString() ? throw Wrong($"{path}.{key} is a section or list: it must be a string")
+        : !value.IsString() ? throw Error($"{path}.{key} is a section or list: it must be a string")
         : value.GetString() is { Length: > 0 } text ? text
         : null;
 
@@ -304,19 +304,19 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         IList<HoconValue>? items = value.IsString() ? [value] : value.IsObject() ? null : value.GetArray();
         return items is not null && items.All(static item => item.IsString() && item.GetString() is { Length: > 0 })
             ? [.. items.Select(static item => item.GetString().Trim())]
-            : throw Wrong($"{path}.{key}: it must be a string or a list of strings");
+            : throw Error($"{path}.{key}: it must be a string or a list of strings");
     }
 
     private Permissions PermissionsOf(string path, Dictionary<string, HoconValue> entries, string key) =>
         List(path, entries, key).Aggregate(Permissions.None, (permissions, word) => Words.GetValueOrDefault(word) switch
         {
-            Permissions.None => throw Wrong($"{path}.{key}: it must be a list of {string.Join(", ", Words.Keys)}"),
+            Permissions.None => throw Error($"{path}.{key}: it must be a list of {string.Join(", ", Words.Keys)}"),
             Permissions.Compact when !entries.ContainsKey("keys") =>
-                throw Wrong($"{path}.{key}: compact is for a user with the setting keys; write includes it"),
+                throw Error($"{path}.{key}: compact is for a user with the setting keys; write includes it"),
             var right => permissions | right,
         });
 
-    private ConfigurationException Wrong(string message) => new($"{message} ({source})");
+    private ConfigurationException Error(string message) => new($"{message} ({source})");
 
     [GeneratedRegex(@"^[A-Za-z0-9.@_-]{1,64}\z", RegexOptions.CultureInvariant)]
     private static partial Regex NameForm();

@@ -181,7 +181,7 @@ internal sealed class ControlMessageScanner
         var name = Encoding.UTF8.GetString(reader.Raw(Length(ref reader)).Span);
         return _lists.TryGetValue(name, out var type)
             ? type
-            : throw new WireFormatException($"type '{Cut(name)}' is not allowed");
+            : throw new WireFormatException($"type '{Truncate(name)}' is not allowed");
     }
 
     /// <summary>Reads a count (i32), and checks that so many items fit into the remaining bytes.</summary>
@@ -201,7 +201,7 @@ internal sealed class ControlMessageScanner
         }
     }
 
-    private static string Cut(string name) => name.Length <= 80 ? name : name[..80];
+    private static string Truncate(string name) => name.Length <= 80 ? name : name[..80];
 
     /// <param name="Place">The bytes of the name, including its length.</param>
     public readonly record struct ListName(Type Type, Range Place);

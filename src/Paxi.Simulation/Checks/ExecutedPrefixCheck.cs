@@ -18,7 +18,7 @@ internal sealed class ExecutedPrefixCheck : Check
     public override void Executed(ReplicaId replica, string log, long slot, BatchView batch)
     {
         var first = _first.TryAdd(log, slot) ? slot : _first[log];
-        var executed = Of(replica);
+        var executed = LastSlotsOf(replica);
         var expected = executed.TryGetValue(log, out var last) ? last + 1 : first;
         if (slot != expected)
         {
@@ -29,11 +29,11 @@ internal sealed class ExecutedPrefixCheck : Check
     }
 
     public override void Restored(ReplicaId replica, string log, long slot, RestoredState state) =>
-        Of(replica)[log] = slot;
+        LastSlotsOf(replica)[log] = slot;
 
-    public override void Restarted(ReplicaId replica) => Of(replica).Clear();
+    public override void Restarted(ReplicaId replica) => LastSlotsOf(replica).Clear();
 
-    private Dictionary<string, long> Of(ReplicaId replica)
+    private Dictionary<string, long> LastSlotsOf(ReplicaId replica)
     {
         if (!_executed.TryGetValue(replica, out var executed))
         {

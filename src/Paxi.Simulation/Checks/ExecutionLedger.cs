@@ -19,11 +19,11 @@ internal sealed class ExecutionLedger
     /// </summary>
     private const int MaxPending = 1 << 16;
 
-    private readonly Func<IStateMachine> _machine;
+    private readonly Func<IStateMachine> _createMachine;
     private readonly SortedDictionary<ReplicaId, ReplicaExecution> _replicas = [];
 
     /// <summary>The execution of each log on each replica, if each log has its own state machine.</summary>
-    private readonly SortedDictionary<(string Log, ReplicaId Replica), ReplicaExecution> _parts = new(
+    private readonly SortedDictionary<(string Log, ReplicaId Replica), ReplicaExecution> _executionsByLog = new(
         Comparer<(string Log, ReplicaId Replica)>.Create(static (left, right) =>
             string.CompareOrdinal(left.Log, right.Log) is not 0 and var order
                 ? order
@@ -41,13 +41,13 @@ internal sealed class ExecutionLedger
     /// The multi-object commands that took effect in the log of their first object, each paired with a log in which no
     /// replica has executed it yet.
     /// </summary>
-    private readonly HashSet<(UInt128 Command, string Log)> _halves = [];
+    private readonly HashSet<(UInt128 Command, string Log)> _partlyExecuted = [];
 
-    private readonly TriedTransactions _tried = new();
+    private readonly TriedTransactions _dryRuns = new();
 
     public ExecutionLedger(Func<IStateMachine> machine)
     {
-        _machine = machine;
+        _createMachine = machine;
         Reference = machine();
     }
 
@@ -66,7 +66,7 @@ internal sealed class ExecutionLedger
     /// <summary>
     /// Whether every multi-object command that took effect on one of its objects has taken effect on all of them.
     /// </summary>
-    public bool IsWhole => _halves.Count == 0;
+    public bool IsWhole => _partlyExecuted.Count == 0;
 
     /// <summary>
     /// Called with the digest of each command of a slot that is executed for the first time, in order.
@@ -87,11 +87,11 @@ internal sealed class ExecutionLedger
     /// <summary>Creates an empty, observed state machine for a replica that starts.</summary>
     public IStateMachine Create(ReplicaId replica)
     {
-        var execution = new ReplicaExecution(this, Machines.GetValueOrDefault(replica, _machine)());
+        var execution = new ReplicaExecution(this, Machines.GetValueOrDefault(replica, _createMachine)());
         _replicas[replica] = execution;
-        foreach (var part in _parts.Keys.Where(part => part.Replica == replica).ToArray())
+        foreach (var part in _executionsByLog.Keys.Where(part => part.Replica == replica).ToArray())
         {
-            _parts.Remove(part);
+            _executionsByLog.Remove(part);
         }
 
         Restarted?.Invoke(replica);
@@ -104,11 +104,11 @@ internal sealed class ExecutionLedger
     /// </summary>
     public IStateMachine Create(ReplicaId replica, string log)
     {
-        var execution = new ReplicaExecution(this, Machines.GetValueOrDefault(replica, _machine)());
-        _parts[(log, replica)] = execution;
+        var execution = new ReplicaExecution(this, Machines.GetValueOrDefault(replica, _createMachine)());
+        _executionsByLog[(log, replica)] = execution;
         if (!_references.ContainsKey(log))
         {
-            _references.Add(log, _machine());
+            _references.Add(log, _createMachine());
         }
 
         return execution.Machine;
@@ -123,7 +123,7 @@ internal sealed class ExecutionLedger
     public IReadOnlyList<KeyValuePair<string, long>> PositionsOf(ReplicaId replica) =>
         [
             .. (_replicas.GetValueOrDefault(replica)?.Positions ?? []).Concat(
-                _parts.Where(part => part.Key.Replica == replica).SelectMany(part => part.Value.Positions)),
+                _executionsByLog.Where(part => part.Key.Replica == replica).SelectMany(part => part.Value.Positions)),
         ];
 
     /// <summary>The logs that have a state machine of their own; none where a replica has one for everything.</summary>
@@ -131,13 +131,15 @@ internal sealed class ExecutionLedger
 
     /// <summary>The replicas that have a state machine for that log, in the order of their ids.</summary>
     public IReadOnlyList<ReplicaId> ReplicasOf(string log) =>
-        [.. _parts.Keys.Where(part => part.Log == log).Select(part => part.Replica)];
+        [.. _executionsByLog.Keys.Where(part => part.Log == log).Select(part => part.Replica)];
 
     /// <summary>The snapshot of one replica's state machine; null before it has one.</summary>
     /// <param name="log">The log whose state machine is meant; null if all logs share one.</param>
     public ReadOnlyMemory<byte>? SnapshotOf(ReplicaId replica, string? log = null)
     {
-        var execution = log is null ? _replicas.GetValueOrDefault(replica) : _parts.GetValueOrDefault((log, replica));
+        var execution = log is null
+            ? _replicas.GetValueOrDefault(replica)
+            : _executionsByLog.GetValueOrDefault((log, replica));
 
         // A bare null would become the empty memory.
         return execution is null ? default(ReadOnlyMemory<byte>?) : SnapshotOf(execution.Machine.Inner);
@@ -193,7 +195,7 @@ internal sealed class ExecutionLedger
     internal SlotEffects Executed(ReplicaId replica, string log, long slot, string? life = null)
     {
         life ??= log;
-        var execution = Of(replica, log);
+        var execution = ExecutionOf(replica, log);
 
         // If objects move between logs, no log belongs to an object, even if they have the same name.
         var effects = execution.Take(Histories is null ? log : "");
@@ -218,7 +220,7 @@ internal sealed class ExecutionLedger
 
         foreach (var (effect, isNew) in effects)
         {
-            NoteHalves(effect, log, isNew);
+            TrackPartlyExecuted(effect, log, isNew);
             if (isNew)
             {
                 TakeEffectFirst(_references.GetValueOrDefault(log) ?? Reference, effect);
@@ -231,7 +233,7 @@ internal sealed class ExecutionLedger
     /// <inheritdoc cref="IReplicaObserver.Tried"/>
     internal void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command)
     {
-        _tried.Add(attempt, position, command, [.. _replicas[replica].Pending]);
+        _dryRuns.Add(attempt, position, command, [.. _replicas[replica].Pending]);
         _replicas[replica].Pending.Clear();
     }
 
@@ -239,14 +241,14 @@ internal sealed class ExecutionLedger
     /// <returns>Each of its transactions with its effects.</returns>
     internal List<(Batch Command, SlotEffects Effects)> Committed(ReplicaId replica, string log, UInt128 attempt)
     {
-        var transactions = _tried.Take(attempt);
+        var transactions = _dryRuns.Take(attempt);
         foreach (var effect in transactions.SelectMany(static one => one.Effects))
         {
-            _halves.UnionWith(effect.Objects.Select(name => (effect.Digest, name)));
+            _partlyExecuted.UnionWith(effect.Objects.Select(name => (effect.Digest, name)));
             TakeEffectFirst(Reference, effect);
         }
 
-        NoteInstalled(Of(replica, log), log);
+        NoteInstalled(ExecutionOf(replica, log), log);
         return transactions.ConvertAll(static one =>
         {
             var bodies = Array.ConvertAll(one.Effects, static effect => effect.Digest);
@@ -257,10 +259,10 @@ internal sealed class ExecutionLedger
     /// <summary>A replica may install an object's resulting state instead of executing the command.</summary>
     private void NoteInstalled(ReplicaExecution execution, string log)
     {
-        if (_halves.Any(half => half.Log == log)
+        if (_partlyExecuted.Any(entry => entry.Log == log)
             && StateOf(execution.Machine.Inner, log).SequenceEqual(StateOf(Reference, log)))
         {
-            _halves.RemoveWhere(half => half.Log == log);
+            _partlyExecuted.RemoveWhere(entry => entry.Log == log);
         }
     }
 
@@ -303,7 +305,7 @@ internal sealed class ExecutionLedger
         TookEffectFirst?.Invoke(effect.Digest);
     }
 
-    private void NoteHalves(PendingEffect effect, string log, bool isNew)
+    private void TrackPartlyExecuted(PendingEffect effect, string log, bool isNew)
     {
         if (effect.Objects.Count < 2 || !effect.Objects.Contains(log))
         {
@@ -312,7 +314,7 @@ internal sealed class ExecutionLedger
 
         if (!isNew)
         {
-            _halves.Remove((effect.Digest, log));
+            _partlyExecuted.Remove((effect.Digest, log));
             return;
         }
 
@@ -320,7 +322,7 @@ internal sealed class ExecutionLedger
         {
             if (other != log)
             {
-                _halves.Add((effect.Digest, other));
+                _partlyExecuted.Add((effect.Digest, other));
             }
         }
     }
@@ -330,7 +332,7 @@ internal sealed class ExecutionLedger
     internal RestoredState Restored(ReplicaId replica, string log, long slot, string? life = null)
     {
         life ??= log;
-        var execution = Of(replica, log);
+        var execution = ExecutionOf(replica, log);
         execution.Pending.Clear();
         execution.Positions[log] = slot;
         UInt128? expected = _slots.TryGetValue((life, slot), out var known) ? known.Chain : null;
@@ -359,8 +361,8 @@ internal sealed class ExecutionLedger
         return new RestoredState(execution.Chains.GetValueOrDefault(""), expected, execution.Machine.IsFaithful);
     }
 
-    private ReplicaExecution Of(ReplicaId replica, string log) =>
-        _parts.GetValueOrDefault((log, replica)) ?? _replicas[replica];
+    private ReplicaExecution ExecutionOf(ReplicaId replica, string log) =>
+        _executionsByLog.GetValueOrDefault((log, replica)) ?? _replicas[replica];
 
     internal void TakeEffect(ReplicaExecution execution, ReadOnlySpan<byte> body)
     {

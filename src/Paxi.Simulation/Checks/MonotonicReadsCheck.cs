@@ -32,7 +32,7 @@ internal sealed class MonotonicReadsCheck(StoreModel model) : Check
         {
             foreach (var part in answer.Mode == ReadMode.Any ? [] : parts)
             {
-                Read(operation.Client, part);
+                CheckRead(operation.Client, part);
             }
 
             return;
@@ -43,18 +43,18 @@ internal sealed class MonotonicReadsCheck(StoreModel model) : Check
             // Several results would mean identical commands (deletes), which cannot be told apart.
             foreach (var result in only)
             {
-                See(operation.Client, result.Key, result.Version, operation);
+                RecordSeen(operation.Client, result.Key, result.Version, operation);
             }
         }
     }
 
-    private void Read(long client, Operation read)
+    private void CheckRead(long client, Operation read)
     {
         var (min, earlier) = _seen.GetValueOrDefault((client, read.Key));
         var version = model.VersionOf(read.Key, read.Result, min);
         if (version >= 0)
         {
-            See(client, read.Key, version, read);
+            RecordSeen(client, read.Key, version, read);
         }
         else if (model.VersionOf(read.Key, read.Result, 0) is >= 0 and var old)
         {
@@ -68,7 +68,7 @@ internal sealed class MonotonicReadsCheck(StoreModel model) : Check
         }
     }
 
-    private void See(long client, string key, int version, Operation what)
+    private void RecordSeen(long client, string key, int version, Operation what)
     {
         if (version >= _seen.GetValueOrDefault((client, key)).Version)
         {

@@ -18,7 +18,7 @@ internal sealed class PromiseCheck : Check
 
     public override void Promised(ReplicaId replica, string log, Ballot ballot)
     {
-        if (!Raise(replica, log, ballot, out var promised))
+        if (!TryRaisePromise(replica, log, ballot, out var promised))
         {
             Violate($"{replica} promises ballot {ballot}{In(log)} after it had promised {promised}");
         }
@@ -26,7 +26,7 @@ internal sealed class PromiseCheck : Check
 
     public override void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch)
     {
-        if (!Raise(replica, log, ballot, out var promised))
+        if (!TryRaisePromise(replica, log, ballot, out var promised))
         {
             Violate($"{replica} votes in slot {slot}{In(log)} for ballot {ballot} after it had promised {promised}");
         }
@@ -43,7 +43,7 @@ internal sealed class PromiseCheck : Check
         }
     }
 
-    private bool Raise(ReplicaId replica, string log, Ballot ballot, out Ballot promised)
+    private bool TryRaisePromise(ReplicaId replica, string log, Ballot ballot, out Ballot promised)
     {
         promised = _promised.GetValueOrDefault((replica, log));
         if (ballot > promised)

@@ -5,9 +5,10 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// Checks that a version disappears only if a later one replaces it, and that an acknowledged version was on W disks
-/// and reaches its owners. The check does not trust the protocol's version vectors. A write with a context replaces
-/// what readers were shown with that context, a plain write replaces all lower versions, and replacement is transitive.
+/// Checks protocols that keep concurrent versions (siblings) of a key (register), as Dynamo does. A version may
+/// disappear only if a later one replaces it, and an acknowledged version must have been on W disks and must reach its
+/// owners. The check does not trust the protocol's version vectors. A write with a context replaces what readers were
+/// shown with that context, a plain write replaces all lower versions, and replacement is transitive.
 /// </summary>
 /// <param name="book">The voters of each epoch.</param>
 /// <param name="placed">Tracks the owners, and the versions that each replica has reported since it started.</param>
@@ -29,7 +30,7 @@ internal sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed
     public override void Shows(
         ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
     {
-        var known = Find(register);
+        var known = RegisterOf(register);
         known.Shown.Add((context, [.. siblings.OrderDescending()]));
         known.Contexts[context] = known.PastOf(siblings).Union(known.Contexts.GetValueOrDefault(context, Past.None));
     }
@@ -37,7 +38,7 @@ internal sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed
     public override void Writes(
         ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
     {
-        var known = Find(register);
+        var known = RegisterOf(register);
         known.Values[version] = _issued.GetValueOrDefault(BatchView.DigestOf(command.Span));
         var seen = context is null ? new Past(version, []) : known.Contexts.GetValueOrDefault(context, Past.None);
         var start = _starts.GetValueOrDefault(replica);
@@ -62,7 +63,7 @@ internal sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed
 
     public override void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings)
     {
-        var known = Find(register);
+        var known = RegisterOf(register);
         foreach (var sibling in siblings)
         {
             known.OnlyInMemory.Remove(sibling);
@@ -76,13 +77,13 @@ internal sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed
             }
         }
 
-        var before = known.Held.GetValueOrDefault(replica, []);
+        var previousSiblings = known.Held.GetValueOrDefault(replica, []);
         known.Held[replica] = [.. siblings];
         known.EverHeld.UnionWith(siblings.Select(sibling => (replica, sibling)));
 
         // A replica that drops a register must have handed it off to other replicas.
         var rest = siblings.Count > 0 ? siblings : known.Held.Values.SelectMany(static held => held).Concat(known.Lost);
-        foreach (var gone in before.Where(version => !known.Cover(rest, version)))
+        foreach (var gone in previousSiblings.Where(version => !known.Cover(rest, version)))
         {
             Violate(siblings.Count > 0
                 ? $"version {gone} of {register} is gone from {replica}, and none that it holds has replaced it"
@@ -92,7 +93,7 @@ internal sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed
 
     public override void Serves(ReplicaId replica, string register, RegisterVersion version)
     {
-        var known = Find(register);
+        var known = RegisterOf(register);
         known.Acknowledged.Add(version);
         var holders = known.EverHeld.Where(held => known.Cover([held.Version], version))
             .DistinctBy(static held => held.Replica).Count();
@@ -143,7 +144,7 @@ internal sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed
     /// <summary>Checks that the values which a client read match the versions shown with that context.</summary>
     internal void Read(string register, string?[] values, string context)
     {
-        var known = Find(register);
+        var known = RegisterOf(register);
         if (!known.Shown.Exists(shown =>
             shown.Context == context && shown.Versions.Select(known.Values.GetValueOrDefault).SequenceEqual(values)))
         {
@@ -155,10 +156,10 @@ internal sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed
 
     /// <summary>The value of the latest version that these owners hold.</summary>
     internal string? LatestValue(string register, IEnumerable<ReplicaId> owners) =>
-        Find(register).Values.GetValueOrDefault(
+        RegisterOf(register).Values.GetValueOrDefault(
             owners.SelectMany(owner => placed.HeldBy(owner, register)).DefaultIfEmpty().Max());
 
-    private Register Find(string register) =>
+    private Register RegisterOf(string register) =>
         _registers.TryGetValue(register, out var known) ? known : _registers[register] = new Register();
 
     /// <summary>A causal past: all versions up to the floor, plus the listed ones.</summary>

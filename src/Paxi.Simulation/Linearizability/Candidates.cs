@@ -3,17 +3,23 @@ using System.Numerics;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// Chooses the open operations that <see cref="Search"/> tries next when it reaches the return of one that is not
-/// linearized yet (the demanded operation). Writers of a value that it needs come first, then the rest by end time.
+/// Limits and orders the branches of the linearizability <see cref="Search"/>. The search branches at the return of an
+/// operation that is not linearized yet (the demanded operation), and may then linearize any open one (called, but not
+/// yet linearized). Writers of a value that the demanded operation needs come first, then the rest by end time.
 /// </summary>
 internal sealed class Candidates
 {
     private readonly Problem _problem;
-    private readonly int[] _class;
-    private readonly int[] _bestOfClass;
+    private readonly int[] _classOf;
+    private readonly int[] _earliestOfClass;
     private readonly int[] _classGeneration;
     private readonly int[] _wantedGeneration;
-    private readonly List<int> _classes = [];
+    private readonly List<int> _candidateClasses = [];
+
+    /// <summary>
+    /// Counts the calls of <see cref="Collect"/>. A class or value is marked if its entry in the arrays above equals
+    /// this number, so those arrays never need to be cleared.
+    /// </summary>
     private int _generation;
 
     /// <summary>Groups the problem's operations into classes of interchangeable ones.</summary>
@@ -21,28 +27,28 @@ internal sealed class Candidates
     {
         _problem = problem;
         _wantedGeneration = new int[problem.ValueCount];
-        _class = new int[problem.Count];
-        var numbers = new Dictionary<Step, int>();
-        int classes = 0;
+        _classOf = new int[problem.Count];
+        var classOfStep = new Dictionary<Step, int>();
+        int classCount = 0;
         for (int operation = 0; operation < problem.Count; operation++)
         {
             ReadOnlySpan<Step> steps = problem.StepsOf(operation);
 
-            // Operations with the same single step can stand for each other, unless one has a successor that it
-            // must precede at the same instant; then it is in a class of its own.
+            // Operations with the same single step are interchangeable. But if any operation must precede its client's
+            // next one, which starts at the instant at which it ends, then every operation gets a class of its own.
             if (steps.Length != 1 || problem.HasPredecessors)
             {
-                _class[operation] = classes++;
+                _classOf[operation] = classCount++;
             }
-            else if (!numbers.TryGetValue(steps[0], out _class[operation]))
+            else if (!classOfStep.TryGetValue(steps[0], out _classOf[operation]))
             {
-                _class[operation] = classes;
-                numbers.Add(steps[0], classes++);
+                _classOf[operation] = classCount;
+                classOfStep.Add(steps[0], classCount++);
             }
         }
 
-        _bestOfClass = new int[classes];
-        _classGeneration = new int[classes];
+        _earliestOfClass = new int[classCount];
+        _classGeneration = new int[classCount];
     }
 
     /// <summary>Appends the candidates in the order of trial.</summary>
@@ -52,32 +58,32 @@ internal sealed class Candidates
     public void Collect(int demanded, Search search, List<int> choices)
     {
         _generation++;
-        _classes.Clear();
-        bool negatives = MarkWanted(search);
-        int first = choices.Count;
+        _candidateClasses.Clear();
+        bool hasNegativeStep = MarkWantedValues(search);
+        int firstChoice = choices.Count;
         for (int word = 0; word < search.OpenBits.Length; word++)
         {
             for (ulong bits = search.OpenBits[word]; bits != 0; bits &= bits - 1)
             {
                 int operation = search.Occupant((word * 64) + BitOperations.TrailingZeroCount(bits));
-                if (IsWorthwhile(operation, search, negatives))
+                if (IsWorthwhile(operation, search, hasNegativeStep))
                 {
-                    Consider(operation);
+                    KeepEarliestOfClass(operation);
                 }
             }
         }
 
-        foreach (int candidate in _classes)
+        foreach (int classNumber in _candidateClasses)
         {
-            Place(_bestOfClass[candidate], demanded, choices, first);
+            InsertInTrialOrder(_earliestOfClass[classNumber], demanded, choices, firstChoice);
         }
     }
 
-    /// <summary>Marks the values that some open operation asks for.</summary>
-    /// <returns>Whether some open operation may depend on a value being absent.</returns>
-    private bool MarkWanted(Search search)
+    /// <summary>Marks the values that the precondition of some open operation compares with.</summary>
+    /// <returns>Whether some open operation may depend on a key not having a certain value.</returns>
+    private bool MarkWantedValues(Search search)
     {
-        bool negatives = false;
+        bool hasNegativeStep = false;
         for (int word = 0; word < search.OpenBits.Length; word++)
         {
             for (ulong bits = search.OpenBits[word]; bits != 0; bits &= bits - 1)
@@ -85,7 +91,7 @@ internal sealed class Candidates
                 int operation = search.Occupant((word * 64) + BitOperations.TrailingZeroCount(bits));
                 foreach (Step step in _problem.StepsOf(operation))
                 {
-                    negatives |= step.IsNegative;
+                    hasNegativeStep |= step.IsNegative;
                     if (step.Operand != Step.Nothing)
                     {
                         _wantedGeneration[step.Operand] = _generation;
@@ -94,19 +100,19 @@ internal sealed class Candidates
             }
         }
 
-        return negatives;
+        return hasNegativeStep;
     }
 
     /// <summary>
-    /// An optional operation on one key is linearized only if an open operation asks for the value that it writes.
-    /// Otherwise nothing that is linearized up to the demanded return notices it: if one of them writes the key, it
-    /// might as well not have happened, and if none does, it might as well come later. (That does not carry over to
-    /// several keys, of which some may be overwritten and others not.)
+    /// An optional operation (one with an unknown outcome) on one key is linearized only if an open operation asks for
+    /// the value that it writes. Otherwise nothing that is linearized up to the demanded return notices it: if one of
+    /// them writes the key, it might as well not have happened, and if none does, it might as well come later. (That
+    /// does not carry over to several keys, of which some may be overwritten and others not.)
     /// </summary>
-    private bool IsWorthwhile(int operation, Search search, bool negatives)
+    private bool IsWorthwhile(int operation, Search search, bool hasNegativeStep)
     {
         ReadOnlySpan<Step> steps = _problem.StepsOf(operation);
-        if (_problem.IsOptional(operation) && !negatives && steps.Length == 1
+        if (_problem.IsOptional(operation) && !hasNegativeStep && steps.Length == 1
             && _wantedGeneration[steps[0].Write] != _generation)
         {
             return false;
@@ -119,34 +125,36 @@ internal sealed class Candidates
     /// Among operations with the same effect and requirement, keeps only the one that ends first. In a linearization
     /// that takes another one here, the two can be swapped.
     /// </summary>
-    private void Consider(int operation)
+    private void KeepEarliestOfClass(int operation)
     {
-        int number = _class[operation];
-        if (_classGeneration[number] != _generation)
+        int classNumber = _classOf[operation];
+        if (_classGeneration[classNumber] != _generation)
         {
-            _classGeneration[number] = _generation;
-            _bestOfClass[number] = operation;
-            _classes.Add(number);
+            _classGeneration[classNumber] = _generation;
+            _earliestOfClass[classNumber] = operation;
+            _candidateClasses.Add(classNumber);
         }
-        else if (IsBefore(operation, _bestOfClass[number]))
+        else if (EndsBefore(operation, _earliestOfClass[classNumber]))
         {
-            _bestOfClass[number] = operation;
+            _earliestOfClass[classNumber] = operation;
         }
     }
 
-    private bool IsBefore(int operation, int other) =>
+    private bool EndsBefore(int operation, int other) =>
         _problem.End(operation) != _problem.End(other)
             ? _problem.End(operation) < _problem.End(other)
             : operation < other;
 
-    private void Place(int operation, int demanded, List<int> choices, int first)
+    private void InsertInTrialOrder(int operation, int demanded, List<int> choices, int firstChoice)
     {
-        bool serves = Serves(operation, demanded);
+        bool writesValue = WritesValueFor(operation, demanded);
         int index = choices.Count;
-        while (index > first)
+        while (index > firstChoice)
         {
-            bool otherServes = Serves(choices[index - 1], demanded);
-            bool goesBefore = serves != otherServes ? serves : IsBefore(operation, choices[index - 1]);
+            bool otherWritesValue = WritesValueFor(choices[index - 1], demanded);
+            bool goesBefore = writesValue != otherWritesValue
+                ? writesValue
+                : EndsBefore(operation, choices[index - 1]);
             if (!goesBefore)
             {
                 break;
@@ -158,7 +166,7 @@ internal sealed class Candidates
         choices.Insert(index, operation);
     }
 
-    private bool Serves(int operation, int demanded)
+    private bool WritesValueFor(int operation, int demanded)
     {
         foreach (Step wanted in _problem.StepsOf(demanded))
         {

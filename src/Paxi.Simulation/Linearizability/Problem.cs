@@ -110,25 +110,26 @@ internal sealed class Problem
     {
         bool[] dropped = new bool[Count];
         int[] observers = new int[ValueCount];
-        bool negative = false;
+        bool hasNegativeStep = false;
         foreach (Step step in Steps)
         {
-            negative |= step.IsNegative;
-            Observe(step, observers, 1);
+            hasNegativeStep |= step.IsNegative;
+            CountObserver(step, observers, 1);
         }
 
-        bool again = true;
-        while (again)
+        bool hasDropped = true;
+        while (hasDropped)
         {
-            again = false;
+            hasDropped = false;
             for (int operation = 0; operation < Count; operation++)
             {
-                if (!dropped[operation] && IsOptional(operation) && IsUseless(operation, observers, negative))
+                if (!dropped[operation] && IsOptional(operation)
+                    && IsUseless(operation, observers, hasNegativeStep))
                 {
-                    dropped[operation] = again = true;
+                    dropped[operation] = hasDropped = true;
                     foreach (Step step in StepsOf(operation))
                     {
-                        Observe(step, observers, -1);
+                        CountObserver(step, observers, -1);
                     }
                 }
             }
@@ -136,11 +137,11 @@ internal sealed class Problem
 
         if (dropped.Contains(true))
         {
-            Keep([.. Enumerable.Range(0, Count).Where(operation => !dropped[operation])]);
+            KeepOnly([.. Enumerable.Range(0, Count).Where(operation => !dropped[operation])]);
         }
     }
 
-    private static void Observe(Step step, int[] observers, int change)
+    private static void CountObserver(Step step, int[] observers, int change)
     {
         if (step.Operand != Step.Nothing)
         {
@@ -148,11 +149,11 @@ internal sealed class Problem
         }
     }
 
-    private bool IsUseless(int operation, int[] observers, bool negative)
+    private bool IsUseless(int operation, int[] observers, bool hasNegativeStep)
     {
         foreach (Step step in StepsOf(operation))
         {
-            if (!step.IsReadOnly && (negative || observers[step.Write] > 0))
+            if (!step.IsReadOnly && (hasNegativeStep || observers[step.Write] > 0))
             {
                 return false;
             }
@@ -161,7 +162,7 @@ internal sealed class Problem
         return true;
     }
 
-    private void Keep(int[] kept)
+    private void KeepOnly(int[] kept)
     {
         var steps = new List<Step>(Steps.Length);
         var first = new List<int>(kept.Length + 1);

@@ -52,6 +52,7 @@ internal sealed class Search
         _candidates = new Candidates(problem);
     }
 
+    /// <summary>A configuration to which the search can backtrack, and the next candidate to try there.</summary>
     private readonly record struct Frame(int Position, int State, int Linearized, int FirstChoice, int NextChoice);
 
     /// <summary>The linearization that was found, without optional operations that did not happen.</summary>
@@ -85,7 +86,7 @@ internal sealed class Search
             }
 
             LinearizeReads();
-            if (Advance())
+            if (AdvanceToNextChoice())
             {
                 return Verdict.Yes;
             }
@@ -142,7 +143,7 @@ internal sealed class Search
                 continue;
             }
 
-            if (Advance())
+            if (AdvanceToNextChoice())
             {
                 return Verdict.Yes;
             }
@@ -156,12 +157,13 @@ internal sealed class Search
         return Verdict.No;
     }
 
+    /// <summary>An estimate of the memory in use. A saved word has 8 bytes, and a frame 20.</summary>
     private long Bytes() =>
         _visited.Bytes + (_states?.Bytes ?? 0) + (_savedOpen.Capacity * 8L) + (_frames.Capacity * 20L);
 
     /// <summary>Goes over the events until a return demands an operation that is not linearized yet.</summary>
     /// <returns>True when there is none: everything that must happen has happened.</returns>
-    private bool Advance()
+    private bool AdvanceToNextChoice()
     {
         int[] events = _problem.Events;
         for (; _position < events.Length; _position++)
@@ -172,7 +174,7 @@ internal sealed class Search
                 Open(operation);
                 if (_isReadOnly[operation] && IsReady(operation) && IsEnabled(operation))
                 {
-                    Take(operation);
+                    AppendToOrder(operation);
                 }
             }
             else if (IsOpen(operation))
@@ -203,10 +205,10 @@ internal sealed class Search
     {
         while (_position > frame.Position)
         {
-            int happening = _problem.Events[--_position];
-            if ((happening & 1) == 0)
+            int callOrReturn = _problem.Events[--_position];
+            if ((callOrReturn & 1) == 0)
             {
-                _occupant[_slots.Of[happening >> 1]] = _slots.PreviousInSlot[happening >> 1];
+                _occupant[_slots.Of[callOrReturn >> 1]] = _slots.PreviousInSlot[callOrReturn >> 1];
             }
         }
 
@@ -226,13 +228,13 @@ internal sealed class Search
     {
         if (_problem.IsSimple && _problem.StepsOf(operation)[0].Requirement == Requirement.None)
         {
-            HideUnused(operation);
+            LinearizeHiddenWrites(operation);
         }
 
-        Take(operation);
-        int before = _state;
-        _state = StateAfter(operation, before);
-        if (LosesNeeded(operation, before))
+        AppendToOrder(operation);
+        int previousState = _state;
+        _state = StateAfter(operation, previousState);
+        if (OverwritesNeededValue(operation, previousState))
         {
             return false;
         }
@@ -246,7 +248,7 @@ internal sealed class Search
     /// its value or notice its absence. This is safe: any linearization can move it there from a later position,
     /// because no step observed it.
     /// </summary>
-    private void HideUnused(int writer)
+    private void LinearizeHiddenWrites(int writer)
     {
         if (_problem.HasNegatives)
         {
@@ -262,7 +264,7 @@ internal sealed class Search
                 if (operation != writer && step.Requirement == Requirement.None && _counts.IsUnused(step.Write)
                     && IsReady(operation))
                 {
-                    Take(operation);
+                    AppendToOrder(operation);
                 }
             }
         }
@@ -274,10 +276,10 @@ internal sealed class Search
     /// </summary>
     private void LinearizeReads()
     {
-        bool again = true;
-        while (again)
+        bool needsAnotherPass = true;
+        while (needsAnotherPass)
         {
-            again = false;
+            needsAnotherPass = false;
             for (int word = 0; word < _slots.KnownWords; word++)
             {
                 for (ulong bits = _open[word]; bits != 0; bits &= bits - 1)
@@ -285,24 +287,24 @@ internal sealed class Search
                     int operation = _occupant[(word * 64) + BitOperations.TrailingZeroCount(bits)];
                     if (_isReadOnly[operation] && IsEnabled(operation) && IsReady(operation))
                     {
-                        Take(operation);
-                        again = _problem.HasPredecessors;
+                        AppendToOrder(operation);
+                        needsAnotherPass = _problem.HasPredecessors;
                     }
                 }
             }
         }
     }
 
-    private bool LosesNeeded(int operation, int before)
+    private bool OverwritesNeededValue(int operation, int previousState)
     {
         if (_states is null)
         {
-            return _state != before && _counts.IsIrreplaceable(before);
+            return _state != previousState && _counts.IsIrreplaceable(previousState);
         }
 
         foreach (Step step in _problem.StepsOf(operation))
         {
-            int value = _states.Get(before, step.Key);
+            int value = _states.Get(previousState, step.Key);
             if (value != _states.Get(_state, step.Key) && _counts.IsIrreplaceable(value))
             {
                 return true;
@@ -312,7 +314,7 @@ internal sealed class Search
         return false;
     }
 
-    private void Take(int operation)
+    private void AppendToOrder(int operation)
     {
         int slot = _slots.Of[operation];
         _open[slot >> 6] &= ~(1UL << slot);

@@ -36,21 +36,21 @@ internal sealed class Shrinker
         var shrinker = new Shrinker(limits) { _fromAnyState = conflict?.FromAnyState ?? false };
         List<Item> items = conflict is null
             ? [.. operations.Select(static operation => new Item(operation, operation))]
-            : Items(operations, conflict);
-        (items, Operation? culprit) = shrinker.Cut(items);
-        items = shrinker.TakeOutAllBut(items, culprit);
+            : ItemsOf(operations, conflict);
+        (items, Operation? culprit) = shrinker.CutAtFirstViolation(items);
+        items = shrinker.TryKeepOnly(items, culprit);
         if (conflict is { FromAnyState: false })
         {
             // Every value has one writer, so operations outside the two conflicting clusters are cheap to remove.
-            items = shrinker.TakeOut(items);
+            items = shrinker.RemoveUnneeded(items);
         }
 
         if (items.Count > readable)
         {
-            items = shrinker.Narrow(items);
+            items = shrinker.KeepShortestSuffix(items);
         }
 
-        items = shrinker.TakeOut(items);
+        items = shrinker.RemoveUnneeded(items);
         FragmentOperation[] fragment =
         [
             .. items
@@ -65,7 +65,7 @@ internal sealed class Shrinker
     /// Pairs each operation of a conflict with the recorded one. They are matched by client and start, and then by
     /// content, because those two do not identify an operation of unknown outcome.
     /// </summary>
-    private static List<Item> Items(IReadOnlyList<Operation> operations, Conflict conflict)
+    private static List<Item> ItemsOf(IReadOnlyList<Operation> operations, Conflict conflict)
     {
         var whole = operations.ToLookup(static operation => (operation.Client, operation.Start));
         return
@@ -84,7 +84,7 @@ internal sealed class Shrinker
     /// Cuts the history at the earliest return that makes it impossible. It stays impossible at all later times, so a
     /// binary search finds that return.
     /// </summary>
-    private (List<Item> Items, Operation? Culprit) Cut(List<Item> items)
+    private (List<Item> Items, Operation? Culprit) CutAtFirstViolation(List<Item> items)
     {
         Operation[] ended = [.. items.Where(static item => item.Seen.Ok == true).Select(static item => item.Whole)
             .OrderBy(static operation => operation.End)];
@@ -92,7 +92,7 @@ internal sealed class Shrinker
         while (low < high)
         {
             int middle = (low + high) / 2;
-            if (IsImpossible(At(items, ended[middle].End!.Value)))
+            if (IsImpossible(AsOf(items, ended[middle].End!.Value)))
             {
                 high = middle;
             }
@@ -102,10 +102,10 @@ internal sealed class Shrinker
             }
         }
 
-        return ended.Length == 0 ? (items, null) : (At(items, ended[high].End!.Value), ended[high]);
+        return ended.Length == 0 ? (items, null) : (AsOf(items, ended[high].End!.Value), ended[high]);
     }
 
-    private static List<Item> At(List<Item> items, long moment)
+    private static List<Item> AsOf(List<Item> items, long moment)
     {
         var seen = new List<Item>();
         foreach (Item item in items)
@@ -124,7 +124,7 @@ internal sealed class Shrinker
     /// Keeps the shortest suffix that is impossible by itself; see <see cref="Window"/>. Every longer suffix is
     /// impossible too, so an exponential search finds it.
     /// </summary>
-    private List<Item> Narrow(List<Item> items)
+    private List<Item> KeepShortestSuffix(List<Item> items)
     {
         if (_fromAnyState || !Window.Applies(items.Select(static item => item.Seen)))
         {
@@ -132,59 +132,62 @@ internal sealed class Shrinker
         }
 
         long[] starts = [.. items.Select(static item => item.Seen.Start).Distinct().OrderDescending()];
-        int good = 0;
-        while (good < starts.Length && !IsImpossibleFrom(items, starts[good]))
+        int impossible = 0;
+        while (impossible < starts.Length && !IsImpossibleFrom(items, starts[impossible]))
         {
-            good = _budget.Exhausted is null ? (2 * good) + 1 : int.MaxValue;
+            impossible = _budget.Exhausted is null ? (2 * impossible) + 1 : int.MaxValue;
         }
 
-        if (good >= starts.Length)
+        if (impossible >= starts.Length)
         {
             return items;
         }
 
-        int bad = (good - 1) / 2;
-        while (bad + 1 < good)
+        int possible = (impossible - 1) / 2;
+        while (possible + 1 < impossible)
         {
-            int middle = (bad + good) / 2;
-            (bad, good) = IsImpossibleFrom(items, starts[middle]) ? (bad, middle) : (middle, good);
+            int middle = (possible + impossible) / 2;
+            (possible, impossible) = IsImpossibleFrom(items, starts[middle])
+                ? (possible, middle)
+                : (middle, impossible);
         }
 
         _fromAnyState = true;
-        return From(items, starts[good]);
+        return SuffixFrom(items, starts[impossible]);
     }
 
     private bool IsImpossibleFrom(List<Item> items, long from)
     {
-        Operation[] seen = [.. From(items, from).Select(static item => item.Seen)];
+        Operation[] seen = [.. SuffixFrom(items, from).Select(static item => item.Seen)];
         return seen.Length > 0 && Window.IsImpossible(seen, IsImpossible);
     }
 
-    private static List<Item> From(List<Item> items, long from) =>
+    private static List<Item> SuffixFrom(List<Item> items, long from) =>
     [
         .. items.Select(item => (item, Seen: Window.Seen(item.Seen, from))).Where(static pair => pair.Seen is not null)
             .Select(static pair => pair.item with { Seen = pair.Seen! }),
     ];
 
     /// <summary>Tries the culprit alone, which suffices if it read a value that was never written.</summary>
-    private List<Item> TakeOutAllBut(List<Item> items, Operation? culprit) => culprit is null
+    private List<Item> TryKeepOnly(List<Item> items, Operation? culprit) => culprit is null
         ? items
-        : Try(items, Enumerable.Range(0, items.Count).Where(index => !ReferenceEquals(items[index].Whole, culprit)));
+        : TryRemove(
+            items, Enumerable.Range(0, items.Count).Where(index => !ReferenceEquals(items[index].Whole, culprit)));
 
-    private List<Item> TakeOut(List<Item> items)
+    private List<Item> RemoveUnneeded(List<Item> items)
     {
-        items = Try(items, Enumerable.Range(0, items.Count).Where(index => IsNegative(items[index].Seen)));
+        items = TryRemove(items, Enumerable.Range(0, items.Count).Where(index => IsNegative(items[index].Seen)));
         for (int size = Math.Max(1, items.Count / 2); _budget.Exhausted is null; size /= 2)
         {
-            bool again = true;
-            while (again && _budget.Exhausted is null)
+            bool hasShrunk = true;
+            while (hasShrunk && _budget.Exhausted is null)
             {
-                again = false;
+                hasShrunk = false;
                 for (int first = 0; first < items.Count && _budget.Exhausted is null;)
                 {
-                    List<Item> fewer = Try(items, Enumerable.Range(first, Math.Min(size, items.Count - first)));
+                    List<Item> fewer = TryRemove(items, Enumerable.Range(first, Math.Min(size, items.Count - first)));
                     first += fewer.Count < items.Count ? 0 : size;
-                    again |= size == 1 && fewer.Count < items.Count;
+                    hasShrunk |= size == 1 && fewer.Count < items.Count;
                     items = fewer;
                 }
             }
@@ -199,20 +202,20 @@ internal sealed class Shrinker
     }
 
     /// <summary>The items without the given ones and what depends on them, if that is still impossible.</summary>
-    private List<Item> Try(List<Item> items, IEnumerable<int> removed)
+    private List<Item> TryRemove(List<Item> items, IEnumerable<int> removed)
     {
-        bool[]? gone = Closure(items, removed);
-        if (gone is null)
+        bool[]? isRemoved = WithObservers(items, removed);
+        if (isRemoved is null)
         {
             return items;
         }
 
-        var rest = items.Where((_, index) => !gone[index]).ToList();
+        var rest = items.Where((_, index) => !isRemoved[index]).ToList();
         return rest.Count < items.Count && IsImpossible(rest) ? rest : items;
     }
 
     /// <summary>Marks the operations that must be removed with these. Null if the removal is unsound.</summary>
-    private static bool[]? Closure(List<Item> items, IEnumerable<int> removed)
+    private static bool[]? WithObservers(List<Item> items, IEnumerable<int> removed)
     {
         var compiler = new StepCompiler();
         var steps = new List<Step>();
@@ -227,16 +230,16 @@ internal sealed class Shrinker
             .SelectMany(index => steps[first[index]..first[index + 1]].Select(step => (step.Operand, Index: index)))
             .Where(static pair => pair.Operand != Step.Nothing)
             .ToLookup(static pair => pair.Operand, static pair => pair.Index);
-        bool[] gone = new bool[items.Count];
+        bool[] isRemoved = new bool[items.Count];
         var waiting = new Stack<int>(removed);
         while (waiting.TryPop(out int index))
         {
-            if (gone[index])
+            if (isRemoved[index])
             {
                 continue;
             }
 
-            gone[index] = true;
+            isRemoved[index] = true;
             foreach (Step step in steps[first[index]..first[index + 1]].Where(static step => !step.IsReadOnly))
             {
                 foreach (int observer in observers[step.Write])
@@ -246,10 +249,10 @@ internal sealed class Shrinker
             }
         }
 
-        return Forbids(items, steps, first, gone) ? null : gone;
+        return IsRemovalUnsound(items, steps, first, isRemoved) ? null : isRemoved;
     }
 
-    private static bool Forbids(List<Item> items, List<Step> steps, int[] first, bool[] gone)
+    private static bool IsRemovalUnsound(List<Item> items, List<Step> steps, int[] first, bool[] isRemoved)
     {
         var written = new HashSet<int>();
         var negative = new HashSet<int>();
@@ -257,11 +260,11 @@ internal sealed class Shrinker
         {
             foreach (Step step in steps[first[index]..first[index + 1]])
             {
-                if (gone[index] && !step.IsReadOnly)
+                if (isRemoved[index] && !step.IsReadOnly)
                 {
                     written.Add(step.Key);
                 }
-                else if (!gone[index] && step.IsNegative)
+                else if (!isRemoved[index] && step.IsNegative)
                 {
                     negative.Add(step.Key);
                 }

@@ -44,20 +44,20 @@ internal static class Window
     public static bool IsImpossible(IReadOnlyList<Operation> seen, Func<IReadOnlyList<Operation>, bool> decide)
     {
         long first = seen.Min(static operation => operation.Start);
-        if (first < long.MinValue + 2 || Beginnings(seen) is not { } values)
+        if (first < long.MinValue + 2 || InitialValues(seen) is not { } values)
         {
             return false;
         }
 
         string key = Partition.Keys(seen).First();
-        return values.All(value => decide(value is null ? seen : [Before(key, value, first), .. seen]));
+        return values.All(value => decide(value is null ? seen : [InitialWrite(key, value, first), .. seen]));
     }
 
     /// <summary>
     /// The initial values to try: absent, each observed value, and an unobserved one. Null if there are too many. If a
     /// result needs a value that the window does not write, only that one is possible. With two such, none is.
     /// </summary>
-    private static List<string?>? Beginnings(IReadOnlyList<Operation> seen)
+    private static List<string?>? InitialValues(IReadOnlyList<Operation> seen)
     {
         var observed = new HashSet<string>(StringComparer.Ordinal);
         var needed = new HashSet<string>(StringComparer.Ordinal);
@@ -115,19 +115,19 @@ internal static class Window
         switch (operation.Kind)
         {
             case OperationKind.Get when completed:
-                needed.Add(Marked(operation.Result));
+                needed.Add(WithPrefix(operation.Result));
                 return;
             case OperationKind.Set:
-                written.Add(Marked(operation.Value));
+                written.Add(WithPrefix(operation.Value));
                 break;
             case OperationKind.Delete:
                 written.Add(Absent);
                 break;
             case OperationKind.CompareAndSet when !completed || operation.Swapped == true:
-                written.Add(Marked(operation.Value));
+                written.Add(WithPrefix(operation.Value));
                 if (completed)
                 {
-                    needed.Add(Marked(operation.Expected));
+                    needed.Add(WithPrefix(operation.Expected));
                 }
 
                 break;
@@ -135,13 +135,13 @@ internal static class Window
 
         if (completed && operation.Result is not null)
         {
-            needed.Add(Marked(operation.Result));
+            needed.Add(WithPrefix(operation.Result));
         }
     }
 
-    private static string Marked(string? value) => value is null ? Absent : $"={value}";
+    private static string WithPrefix(string? value) => value is null ? Absent : $"={value}";
 
-    private static Operation Before(string key, string value, long first) => new()
+    private static Operation InitialWrite(string key, string value, long first) => new()
     {
         Client = long.MinValue,
         Kind = OperationKind.Set,

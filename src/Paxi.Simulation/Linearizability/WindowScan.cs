@@ -37,7 +37,7 @@ internal static class WindowScan
                     return null;
                 }
 
-                IReadOnlyList<Operation> seen = Stretch(operations, byEnd, last, size);
+                IReadOnlyList<Operation> seen = WindowEndingAt(operations, byEnd, last, size);
                 if (Window.IsImpossible(seen, candidate => IsImpossible(candidate, budget)))
                 {
                     return seen;
@@ -51,7 +51,8 @@ internal static class WindowScan
     /// <summary>
     /// The operations of the window that spans <paramref name="size"/> consecutively ending operations.
     /// </summary>
-    private static List<Operation> Stretch(IReadOnlyList<Operation> operations, Operation[] byEnd, int last, int size)
+    private static List<Operation> WindowEndingAt(
+        IReadOnlyList<Operation> operations, Operation[] byEnd, int last, int size)
     {
         long to = byEnd[last].End!.Value;
         long from = long.MaxValue;
@@ -63,9 +64,9 @@ internal static class WindowScan
         var seen = new List<Operation>();
         foreach (Operation operation in operations)
         {
-            if (operation.Start <= to && Window.Seen(operation, from) is { } standing)
+            if (operation.Start <= to && Window.Seen(operation, from) is { } inWindow)
             {
-                seen.Add(standing.End > to ? standing with { Ok = null, End = null } : standing);
+                seen.Add(inWindow.End > to ? inWindow with { Ok = null, End = null } : inWindow);
             }
         }
 
@@ -74,7 +75,7 @@ internal static class WindowScan
 
     private static bool IsImpossible(IReadOnlyList<Operation> seen, SearchBudget budget)
     {
-        var own = new SearchBudget(budget.Left, long.MaxValue, ConfigurationsEach);
-        return PartitionCheck.DecideDirectly(seen, own) == Verdict.No;
+        var windowBudget = new SearchBudget(budget.Left, long.MaxValue, ConfigurationsEach);
+        return PartitionCheck.DecideDirectly(seen, windowBudget) == Verdict.No;
     }
 }

@@ -5,8 +5,9 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.VirtualTime;
 
 /// <summary>
-/// While real work is pending, virtual time does not outrun the real clock. .NET reports the start of such work, but
-/// neither its end nor the cancellation of a timer, so each kind counts as pending for a fixed time.
+/// Keeps virtual time from outrunning the real clock while real work, such as <c>Task.Delay</c> or <c>Task.Run</c>, is
+/// pending. Otherwise a virtual timeout would expire before that work could finish. .NET reports the start of such
+/// work, but neither its end nor the cancellation of a timer, so each kind counts as pending for a fixed time.
 /// </summary>
 internal sealed class Pacer(TestContext context) : IPacer
 {

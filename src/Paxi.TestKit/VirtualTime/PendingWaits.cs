@@ -15,8 +15,8 @@ internal sealed class PendingWaits(SimulatedWorld world)
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
     private readonly List<(Func<bool> IsOver, Action End)> _conditions = [];
-    private readonly HashSet<Action<Exception>> _failers = [];
-    private readonly SeparateClusters _separate = new();
+    private readonly HashSet<Action<Exception>> _failureHandlers = [];
+    private readonly SeparateClusters _separateClusters = new();
     private volatile Exception? _failure;
     private TimeSpan _lastDeadline;
 
@@ -28,7 +28,7 @@ internal sealed class PendingWaits(SimulatedWorld world)
     /// <summary>The virtual time at which a wait without a timeout gives up, if it begins now.</summary>
     public TimeSpan DefaultDeadline => Later(_lastDeadline, world.Now) + Limit;
 
-    private bool HasWaitsToFail => _failure is not null && _failers.Count > 0;
+    private bool HasWaitsToFail => _failure is not null && _failureHandlers.Count > 0;
 
     /// <summary>Returns whether a condition became true before the timeout.</summary>
     public Task<bool> Add(Func<bool> condition, TimeSpan timeout)
@@ -39,7 +39,7 @@ internal sealed class PendingWaits(SimulatedWorld world)
             return Task.FromResult(true);
         }
 
-        _separate.ThrowIfAny(static _ => true);
+        _separateClusters.ThrowIfAny(static _ => true);
         var result = new TaskCompletionSource<bool>();
         bool? atDeadline = null;
         var remove = Add(timeout, () => atDeadline = condition(), fault => result.TrySetException(fault));
@@ -58,11 +58,11 @@ internal sealed class PendingWaits(SimulatedWorld world)
     {
         var timer = world.Systems[0].ActorSystem.Scheduler.Advanced.ScheduleOnceCancelable(timeout, timedOut);
         _lastDeadline = Later(_lastDeadline, world.Now + timeout);
-        _failers.Add(failed);
+        _failureHandlers.Add(failed);
         return () =>
         {
             timer.Cancel();
-            _failers.Remove(failed);
+            _failureHandlers.Remove(failed);
         };
     }
 
@@ -120,9 +120,9 @@ internal sealed class PendingWaits(SimulatedWorld world)
     {
         if (HasWaitsToFail)
         {
-            var failers = _failers.ToList();
-            _failers.Clear();
-            failers.ForEach(fail => fail(_failure!));
+            var handlers = _failureHandlers.ToList();
+            _failureHandlers.Clear();
+            handlers.ForEach(fail => fail(_failure!));
             return true;
         }
 

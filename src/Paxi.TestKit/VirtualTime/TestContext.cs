@@ -36,7 +36,7 @@ internal sealed class TestContext : SynchronizationContext
     private volatile Thread? _owner = Thread.CurrentThread;
     private volatile bool _isStopped;
     private volatile bool _waitsForChecker;
-    private int _depth;
+    private int _runDepth;
 
     public TestContext(SimulatedWorld world)
     {
@@ -272,7 +272,7 @@ internal sealed class TestContext : SynchronizationContext
         {
             Install();
         }
-        else if (_depth == 0)
+        else if (_runDepth == 0)
         {
             InternalCurrentActorCellKeeper.Current = null;
             lock (_gate)
@@ -324,7 +324,7 @@ internal sealed class TestContext : SynchronizationContext
     private bool RunUntil(Func<bool> isDone, TimeSpan? deadline)
     {
         using var scope = new AmbientScope(this, ImplicitSender);
-        _depth++;
+        _runDepth++;
         try
         {
             var postsInRow = 0L;
@@ -354,7 +354,7 @@ internal sealed class TestContext : SynchronizationContext
         }
         finally
         {
-            _depth--;
+            _runDepth--;
         }
     }
 

@@ -26,7 +26,7 @@ internal sealed class VirtualDeadlines
     }
 
     /// <summary>The time that is left in the innermost Within block, or null outside of one.</summary>
-    public TimeSpan? Remaining => _blockEnd is { } end ? Until(end) : null;
+    public TimeSpan? Remaining => _blockEnd is { } end ? TimeUntil(end) : null;
 
     public TimeSpan RemainingOrDefault => Remaining ?? Default;
 
@@ -44,7 +44,7 @@ internal sealed class VirtualDeadlines
     {
         var timeout = max ?? RemainingOrDefault;
         var end = Now + timeout;
-        while (await WaitForMessageAsync(Until(end)))
+        while (await WaitForMessageAsync(TimeUntil(end)))
         {
             if (_kit.ReceiveOne(TimeSpan.Zero) is T message && isMessage(message))
             {
@@ -62,7 +62,7 @@ internal sealed class VirtualDeadlines
         for (var received = 0; received < count; received++)
         {
             Assert.True(
-                await WaitForMessageAsync(Until(end)),
+                await WaitForMessageAsync(TimeUntil(end)),
                 $"Only {received} of {count} messages arrived in {timeout} of virtual time.");
             yield return _kit.ReceiveOne(TimeSpan.Zero);
         }
@@ -106,7 +106,7 @@ internal sealed class VirtualDeadlines
                 return true;
             }
 
-            await DelayAsync(pause < Until(end) ? pause : Until(end));
+            await DelayAsync(pause < TimeUntil(end) ? pause : TimeUntil(end));
         }
 
         return await attempt(true);
@@ -156,7 +156,7 @@ internal sealed class VirtualDeadlines
         PrivateMembers.SetProperty(_kit.TestKitSettings, nameof(TestKitSettings.ExpectNoMessageDefault), silence);
     }
 
-    private TimeSpan Until(TimeSpan end) => end > Now ? end - Now : TimeSpan.Zero;
+    private TimeSpan TimeUntil(TimeSpan end) => end > Now ? end - Now : TimeSpan.Zero;
 
     private Task<bool> DelayAsync(TimeSpan span) => _context.WaitUntilAsync(static () => false, span);
 

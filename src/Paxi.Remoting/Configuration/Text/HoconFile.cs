@@ -35,7 +35,7 @@ internal sealed class HoconFile
     public static HoconFile Load(string path, Func<string, string?>? environment = null)
     {
         var file = new HoconFile(environment ?? Environment.GetEnvironmentVariable);
-        return file.Take(path, file.Read(path, null));
+        return file.ParseContent(path, file.Read(path, null));
     }
 
     /// <summary>Parses the text as if it were the content of the file at that path.</summary>
@@ -44,10 +44,10 @@ internal sealed class HoconFile
     {
         var file = new HoconFile(Environment.GetEnvironmentVariable);
         file._texts.Add((path, text));
-        return file.Take(path, HoconScanner.Expand(file, path, JsonComments.WithoutBlocks(path, text)));
+        return file.ParseContent(path, HoconScanner.Expand(file, path, JsonComments.WithoutBlocks(path, text)));
     }
 
-    private HoconFile Take(string path, string text)
+    private HoconFile ParseContent(string path, string text)
     {
         try
         {
@@ -147,11 +147,11 @@ internal sealed class HoconFile
     /// <exception cref="TimeoutException">Nothing writes to the file, or the writer does not finish.</exception>
     private byte[]? ReadBytes(string path)
     {
-        using var file = Within(OpenTimeout, () => File.OpenRead(path), "no process writes to it");
+        using var file = RunWithTimeout(OpenTimeout, () => File.OpenRead(path), "no process writes to it");
         IsRegular &= file.CanSeek;
         var expected = file is { CanSeek: true, Length: > 0 and < MaxBytes and var size } ? size : MaxBytes;
         var bytes = new byte[expected + 1];
-        var length = Within(
+        var length = RunWithTimeout(
             ReadTimeout,
             () => file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false),
             "the process that writes to it does not close it");
@@ -161,7 +161,7 @@ internal sealed class HoconFile
     /// <summary>
     /// Runs a call that may block forever and cannot be cancelled. After a timeout its thread is abandoned.
     /// </summary>
-    private static T Within<T>(TimeSpan timeout, Func<T> work, string problem)
+    private static T RunWithTimeout<T>(TimeSpan timeout, Func<T> work, string problem)
     {
         var task = Task.Factory.StartNew(
             work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -181,7 +181,7 @@ internal sealed class HoconFile
             foreach (var content in text.AsSpan().EnumerateLines())
             {
                 line++;
-                if (!Names(content, key))
+                if (!HasKey(content, key))
                 {
                     continue;
                 }
@@ -199,7 +199,7 @@ internal sealed class HoconFile
     }
 
     /// <summary>Whether the line has the key, bare or in quotes, where a value may follow.</summary>
-    private static bool Names(ReadOnlySpan<char> line, string key)
+    private static bool HasKey(ReadOnlySpan<char> line, string key)
     {
         var at = line.IndexOf(key, StringComparison.Ordinal);
         if (at < 0 || line[..at].Contains('#'))

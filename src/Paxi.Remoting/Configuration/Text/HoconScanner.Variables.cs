@@ -8,7 +8,7 @@ internal sealed partial class HoconScanner
         var end = _text.IndexOf('}', _index);
         if (end < 0 || end > EndOfLine())
         {
-            throw Wrong(_line, "the ${ on this line is never closed");
+            throw Error(_line, "the ${ on this line is never closed");
         }
 
         var name = _text[(_index + 2)..end].Trim();
@@ -18,7 +18,7 @@ internal sealed partial class HoconScanner
         {
             if (optional)
             {
-                throw Wrong(
+                throw Error(
                     _line,
                     $"${{?{name}}} is supported only for environment variables, whose names must be ALL_CAPS");
             }
@@ -36,7 +36,7 @@ internal sealed partial class HoconScanner
         }
         else if (!optional)
         {
-            throw Wrong(
+            throw Error(
                 _line,
                 $"the environment variable {name} is not set; set it, or write ${{?{name}}} if it is optional");
         }

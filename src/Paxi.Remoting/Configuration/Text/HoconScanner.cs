@@ -53,7 +53,7 @@ internal sealed partial class HoconScanner
         EndStatement();
         if (_open.TryPeek(out var open))
         {
-            throw Wrong(open.Line, $"the {open.Bracket} on this line is never closed");
+            throw Error(open.Line, $"the {open.Bracket} on this line is never closed");
         }
 
         return _output.ToString();
@@ -69,9 +69,9 @@ internal sealed partial class HoconScanner
                 _index = EndOfLine();
                 break;
             case var _ when _isClosed && !char.IsWhiteSpace(next):
-                throw Wrong(_line, "there is text after the } that closes the file; move it inside");
+                throw Error(_line, "there is text after the } that closes the file; move it inside");
             case '\u201C' or '\u201D' or '\u201E' when !Statement.Any(char.IsAsciiLetter) || EndsWithSign(Statement):
-                throw Wrong(_line, $"{next} is a typographic quote; write \"");
+                throw Error(_line, $"{next} is a typographic quote; write \"");
             case '"':
                 TakeText();
                 break;
@@ -85,7 +85,7 @@ internal sealed partial class HoconScanner
                 Close(next);
                 break;
             case '+' when Follows("+="):
-                throw Wrong(_line, "+= is not supported; write the whole list with =");
+                throw Error(_line, "+= is not supported; write the whole list with =");
             case '=' or ':':
                 Assign(next);
                 break;
@@ -142,14 +142,14 @@ internal sealed partial class HoconScanner
     {
         if (++_assignments > 1)
         {
-            throw Wrong(
+            throw Error(
                 _line,
                 $"a second {sign} in one statement; is the value of the first missing, or does a string need quotes?");
         }
 
         if (Statement.Length == 0)
         {
-            throw Wrong(_line, $"{sign} without a key before it");
+            throw Error(_line, $"{sign} without a key before it");
         }
 
         Copy();
@@ -180,12 +180,12 @@ internal sealed partial class HoconScanner
         var statement = Statement;
         if (statement.Length > 0 && EndsWithSign(statement))
         {
-            throw Wrong(_line, $"{statement} has no value");
+            throw Error(_line, $"{statement} has no value");
         }
 
         if (statement.Length > 0 && _assignments == 0 && !InList)
         {
-            throw Wrong(
+            throw Error(
                 _line, $"{(HoconFile.MayHoldSecret(_text) ? "this" : statement)} is neither key = value nor key {{ }}");
         }
 
@@ -226,7 +226,7 @@ internal sealed partial class HoconScanner
         {
             if (bracket != '{' || _open.Count > 0 || _output.ToString().Trim().Length > 0)
             {
-                throw Wrong(_line, $"{bracket} without a key before it");
+                throw Error(_line, $"{bracket} without a key before it");
             }
 
             _hasRootBraces = true;
@@ -263,7 +263,7 @@ internal sealed partial class HoconScanner
         EndStatement();
         if (!_open.TryPop(out var open) || open.Bracket != (bracket == '}' ? '{' : '['))
         {
-            throw Wrong(_line, $"{bracket} has no matching opening bracket");
+            throw Error(_line, $"{bracket} has no matching opening bracket");
         }
 
         if (_hasRootBraces && _open.Count == 0)
@@ -301,7 +301,7 @@ internal sealed partial class HoconScanner
             var end = _text.IndexOf("\"\"\"", _index + 3, StringComparison.Ordinal);
             if (end < 0)
             {
-                throw Wrong(_line, "the \"\"\" on this line is never closed");
+                throw Error(_line, "the \"\"\" on this line is never closed");
             }
 
             var block = _text.AsSpan(_index, end + 3 - _index);
@@ -333,7 +333,7 @@ internal sealed partial class HoconScanner
 
         if (AtEnd || _text[_index] == '\n')
         {
-            throw Wrong(_line, "a \" on this line is never closed");
+            throw Error(_line, "a \" on this line is never closed");
         }
 
         Copy();
@@ -352,7 +352,7 @@ internal sealed partial class HoconScanner
         if (rest.StartsWith("required(") || rest.StartsWith("file(") || rest.StartsWith("url(")
             || rest.StartsWith("classpath("))
         {
-            throw Wrong(_line, "only include \"FILE\" is supported, relative to this file");
+            throw Error(_line, "only include \"FILE\" is supported, relative to this file");
         }
 
         if (rest.IsEmpty || rest[0] != '"')
@@ -363,7 +363,7 @@ internal sealed partial class HoconScanner
         var length = rest[1..].IndexOf('"');
         if (length < 1)
         {
-            throw Wrong(_line, "write include \"FILE\", relative to this file");
+            throw Error(_line, "write include \"FILE\", relative to this file");
         }
 
         var name = rest.Slice(1, length).ToString();
@@ -380,6 +380,6 @@ internal sealed partial class HoconScanner
         return true;
     }
 
-    private ConfigurationException Wrong(int line, string what) =>
+    private ConfigurationException Error(int line, string what) =>
         new($"{_path}:{line}: {what.ReplaceLineEndings(" ")}");
 }

@@ -39,7 +39,7 @@ internal sealed class AddressProbe(ExtendedActorSystem system, PaxiSettings sett
                 : (await GreetAsync(replica, token: "", end.Token).ConfigureAwait(false))?.Origin;
             if (name is null)
             {
-                return Silent(replica);
+                return NoAnswer(replica);
             }
 
             if (PeerInfo.NameOf(name) == PeerInfo.NameOf(replica))
@@ -57,11 +57,11 @@ internal sealed class AddressProbe(ExtendedActorSystem system, PaxiSettings sett
         }
         catch (Exception fault) when (SocketHandshake.IsFailure(fault))
         {
-            return Silent(replica);
+            return NoAnswer(replica);
         }
     }
 
-    private static AddressFault Silent(Address replica) => new($"no actor system answers at {replica}; {CheckPort}");
+    private static AddressFault NoAnswer(Address replica) => new($"no actor system answers at {replica}; {CheckPort}");
 
     private static string OtherName(Address replica, Address name) =>
         $"{replica} identifies itself as {Refused.Line(name.WithProtocol(replica.Protocol).ToString())}; "

@@ -2,7 +2,10 @@ using System.Net;
 
 namespace Paxi.Actors.Remoting;
 
-/// <summary>Chooses the host in a client's alias, which <c>epochs.changes = local</c> checks.</summary>
+/// <summary>
+/// Chooses the host in the address by which Akka knows a client (<see cref="AliasedConnection"/>). With
+/// <c>epochs.changes = local</c>, that host decides whether the client counts as local.
+/// </summary>
 internal static class CallerHost
 {
     private const string Unknown = "unknown.invalid";

@@ -47,7 +47,7 @@ internal sealed partial class ClientFilter(
     private const int MaxPathLength = 512;
 
     /// <summary>The subject is copied now, because the connection disposes of its certificate.</summary>
-    private readonly string? _shown = shown?.Subject;
+    private readonly string? _certificateSubject = shown?.Subject;
     private readonly CommandFilter _commands = new(access, caller);
 
     private bool HasAnyPermission => caller is { PermissionsOnAnyKey: not Permissions.None };
@@ -69,12 +69,13 @@ internal sealed partial class ClientFilter(
             throw new WireFormatException("a system message");
         }
 
-        if (path.Length > MaxPathLength || sender.Length > MaxPathLength || !Recipient().IsMatch(path)
-            || !Sender().IsMatch(sender))
+        if (path.Length > MaxPathLength || sender.Length > MaxPathLength || !RecipientPattern().IsMatch(path)
+            || !SenderPattern().IsMatch(sender))
         {
             throw new WireFormatException($"a message to {path}");
         }
 
+        // PaxiSerializer's manifests are Q for client requests and T for traces. ID is that of Akka's Identify.
         var isForRoster = path.Contains("/roster", StringComparison.Ordinal);
         var (passed, answer) = payload switch
         {
@@ -84,7 +85,7 @@ internal sealed partial class ClientFilter(
             { Serializer: HyperionSerializer.FixedIdentifier } => CheckControlMessage(payload with { Manifest = "" }),
             { Serializer: ByteArrays, Bytes.IsEmpty: false } when isForRoster =>
                 CheckAdminRequest(payload with { Manifest = "" }),
-            { Serializer: Miscellaneous, Manifest: "ID" } => (MayAny() ? Identify(payload) : null, null),
+            { Serializer: Miscellaneous, Manifest: "ID" } => (MayAny() ? ReencodeIdentify(payload) : null, null),
             { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) =>
                 (MayAny() ? payload : null, null),
             { Serializer: Primitives } when isForRoster && payload.Bytes.Span.StartsWith("claim "u8) =>
@@ -96,7 +97,7 @@ internal sealed partial class ClientFilter(
     }
 
     /// <summary>The error message that names which of these permissions the caller lacks.</summary>
-    public string Refusal(Permissions needed) => caller?.Refusal(needed, _shown) ?? UnknownToken;
+    public string Refusal(Permissions needed) => caller?.Refusal(needed, _certificateSubject) ?? UnknownToken;
 
     /// <param name="what">The message of the exception that <see cref="Check"/> threw.</param>
     public void ReportStray(string what) => access.Refused.Report(
@@ -128,7 +129,7 @@ internal sealed partial class ClientFilter(
     }
 
     /// <summary>Re-encodes an Identify. Its ID is a nested message, which could name any serializer.</summary>
-    private static AkkaPayload Identify(AkkaPayload identify)
+    private static AkkaPayload ReencodeIdentify(AkkaPayload identify)
     {
         var id = ProtoFields.Find(identify.Bytes, 1);
         var writer = new WireWriter();
@@ -146,22 +147,23 @@ internal sealed partial class ClientFilter(
 
     /// <summary>Matches the paths of Paxi's actors, and none of an application's.</summary>
     [GeneratedRegex(@"^/user(/paxi)?/(links|replica|roster)(#-?[0-9]{1,19})?\z", RegexOptions.CultureInvariant)]
-    private static partial Regex Recipient();
+    private static partial Regex RecipientPattern();
 
     [GeneratedRegex(@"^(/[A-Za-z0-9_$+~.:&=,;!*'()%-]+)*(#-?[0-9]{1,19})?\z", RegexOptions.CultureInvariant)]
-    private static partial Regex Sender();
+    private static partial Regex SenderPattern();
 
-    private (AkkaPayload? Passed, AkkaPayload? Answer) CheckControlMessage(AkkaPayload payload) => Read(payload) switch
-    {
-        null => (null, null),
-        EpochRequest => (MayAny() ? payload : null, null),
-        StatusRequest => (May(Permissions.Monitor) ? payload : null, null),
-        InjectFault => (May(Permissions.Faults) ? payload : null, null),
-        ChangeMembers when May(Permissions.Members) => (payload, null),
-        ChangeMembers => (null, Write(new ChangeEnded(
-            new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Permissions.Members)))),
-        var other => throw new WireFormatException($"a {other.GetType().Name}"),
-    };
+    private (AkkaPayload? Passed, AkkaPayload? Answer) CheckControlMessage(AkkaPayload payload) =>
+        Decode(payload) switch
+        {
+            null => (null, null),
+            EpochRequest => (MayAny() ? payload : null, null),
+            StatusRequest => (May(Permissions.Monitor) ? payload : null, null),
+            InjectFault => (May(Permissions.Faults) ? payload : null, null),
+            ChangeMembers when May(Permissions.Members) => (payload, null),
+            ChangeMembers => (null, Encode(new ChangeEnded(
+                new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Permissions.Members)))),
+            var other => throw new WireFormatException($"a {other.GetType().Name}"),
+        };
 
     private (AkkaPayload? Passed, AkkaPayload? Answer) CheckAdminRequest(AkkaPayload payload)
     {
@@ -177,7 +179,7 @@ internal sealed partial class ClientFilter(
                 return (payload, null);
             }
 
-            var reason = caller.Explain(denial, _shown);
+            var reason = caller.Explain(denial, _certificateSubject);
             Report(reason);
             return (null, payload with { Bytes = AdminWire.Failure(AdminOutcome.Denied, reason) });
         }
@@ -191,7 +193,7 @@ internal sealed partial class ClientFilter(
     /// <summary>A block may mix reads and writes, so each command is checked separately.</summary>
     private (AkkaPayload? Passed, AkkaPayload? Answer) CheckRequests(AkkaPayload payload)
     {
-        if (Read(payload) is not ClientRequests requests)
+        if (Decode(payload) is not ClientRequests requests)
         {
             return (null, null);
         }
@@ -199,7 +201,7 @@ internal sealed partial class ClientFilter(
         if (!BatchReader.TryValidate(requests.Block, out _))
         {
             return (null,
-                Write(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Unsupported, null)));
+                Encode(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Unsupported, null)));
         }
 
         var block = new BatchReader(requests.Block);
@@ -222,25 +224,27 @@ internal sealed partial class ClientFilter(
         if (caller is not null && !access.AdmitsSession(caller, requests.Session))
         {
             access.Refused.Report(peer, $"{caller.Name} opens sessions too fast, or with too high an ID", "limit");
-            return (null, Write(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Overloaded, null)));
+            return (null,
+                Encode(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Overloaded, null)));
         }
 
         var denied = new List<(long Sequence, Denial Denial)>();
         return _commands.Check(block, denied) is not { } kept ? (payload, null) : (
             kept.Count == 0
                 ? null
-                : Write(requests with { Block = BatchWriter.Block(block.Session, block.Lowest, kept) }),
+                : Encode(requests with { Block = BatchWriter.Block(block.Session, block.Lowest, kept) }),
             denied.Count == 0 ? null : Deny(requests.Session, denied));
     }
 
     private AkkaPayload Deny(ulong session, List<(long Sequence, Denial Denial)> denied)
     {
         var reasons = denied.ConvertAll(
-            one => (one.Sequence, Text: caller?.Explain(one.Denial, _shown) ?? UnknownToken));
+            one => (one.Sequence, Text: caller?.Explain(one.Denial, _certificateSubject) ?? UnknownToken));
         Report(reasons[0].Text);
-        return Write(Denials.Of(session, reasons));
+        return Encode(Denials.Of(session, reasons));
     }
 
+    /// <summary>Checks that the caller has at least one permission, and reports it otherwise.</summary>
     private bool MayAny() => HasAnyPermission || May(Permissions.Read);
 
     /// <summary>Checks a permission, and reports it if it is missing.</summary>
@@ -258,7 +262,7 @@ internal sealed partial class ClientFilter(
     private void Report(string refusal) => access.Refused.Report(peer, refusal, caller is null ? "token" : "rights");
 
     /// <summary>Returns null for a message that the serializer rejects. The serializer has logged it.</summary>
-    private object? Read(AkkaPayload payload)
+    private object? Decode(AkkaPayload payload)
     {
         try
         {
@@ -270,7 +274,7 @@ internal sealed partial class ClientFilter(
         }
     }
 
-    private AkkaPayload Write(object message)
+    private AkkaPayload Encode(object message)
     {
         var serializer = (SerializerWithStringManifest)system.Serialization.FindSerializerFor(message);
         return new AkkaPayload(serializer.ToBinary(message), serializer.Identifier, serializer.Manifest(message));

@@ -6,7 +6,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// Gives aliases to the clients that may send any message, so their messages are not decoded here. Thread-safe.
+/// Opens an <see cref="AliasedConnection"/> for each client that may send any message. Unlike those of other clients,
+/// its messages are not decoded here. Thread-safe.
 /// </summary>
 /// <remarks>
 /// An application may also watch an actor of the replica. Akka numbers such system messages for each address, across

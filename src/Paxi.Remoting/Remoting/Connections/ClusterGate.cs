@@ -9,12 +9,13 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// Checks the cluster ID on one connection. Both ends send a <see cref="PeerInfo"/> before their first message, and
-/// again when they get an ID. While the IDs agree, or the peer reports none, messages pass without being parsed.
+/// Checks the cluster ID on one connection, so that a wrong or reassigned address cannot mix two clusters. Both ends
+/// send a <see cref="PeerInfo"/> before their first message, and again when they get an ID. While the IDs agree, or the
+/// peer reports none, messages pass without being parsed.
 /// <para>
-/// From a peer of another cluster only envelopes pass, marked with the peer's ID, because the epochs must learn of a
-/// cluster ID conflict. The links drop the rest. Client requests and the messages of Akka.Cluster are dropped here. The
-/// messages of an application that embeds Paxi always pass. Thread-safe.
+/// From a peer of another cluster only envelopes (batches of messages between replicas) pass, marked with the peer's
+/// ID, because the epochs must learn of a cluster ID conflict. The links drop the rest. Client requests and the
+/// messages of Akka.Cluster are dropped here. The messages of an application that embeds Paxi always pass. Thread-safe.
 /// </para>
 /// <para>None of Paxi's messages pass unless the <see cref="PeerAccessCheck"/> allows them.</para>
 /// </summary>
@@ -115,7 +116,7 @@ internal sealed class ClusterGate(
             var state = StateFor(frame);
             if (state.IsExcluded)
             {
-                return IsPaxis(AkkaMessage.Find(frame.Memory)) || _connection.WriteUnchecked(frame);
+                return IsPaxiTraffic(AkkaMessage.Find(frame.Memory)) || _connection.WriteUnchecked(frame);
             }
 
             if (state.Requests == Requests.Pass || !IsRequest(AkkaMessage.Find(frame.Memory)))
@@ -140,7 +141,7 @@ internal sealed class ClusterGate(
         lock (_lock)
         {
             _sent = InfoOf(_ids.FindPin(remote));
-            var info = WithAge(_sent) with { Dialled = isDialled ? PeerInfo.NameOf(remote) : "" };
+            var info = WithAccessAge(_sent) with { Dialled = isDialled ? PeerInfo.NameOf(remote) : "" };
 
             // A replica closes the connection if the info in the handshake does not name it, so a heartbeat carries it.
             isWritten = AcceptsAnyName
@@ -161,11 +162,11 @@ internal sealed class ClusterGate(
         {
             if (!AkkaMessage.IsOne(frame.Span))
             {
-                Hear(frame);
+                OnInstruction(frame);
             }
             else if (!_isOpen)
             {
-                ev = new InboundPayload(Screen(frame) ?? AkkaInstruction.Heartbeat);
+                ev = new InboundPayload(FilterInbound(frame) ?? AkkaInstruction.Heartbeat);
             }
         }
 
@@ -185,7 +186,7 @@ internal sealed class ClusterGate(
             if (_sent is not null && _sent != own)
             {
                 _sent = own;
-                _connection.WriteUnchecked(WithAge(own).AppendTo(AkkaInstruction.Heartbeat));
+                _connection.WriteUnchecked(WithAccessAge(own).AppendTo(AkkaInstruction.Heartbeat));
             }
 
             var peer = own.IsClient && _received is { IsClient: true } ? null : _received;
@@ -217,7 +218,7 @@ internal sealed class ClusterGate(
 
         if (mismatch is var (ours, theirs, foreign))
         {
-            Report(new(ConnectionRejection.PeerAt(remote), Describe(pin, ours, theirs)),
+            ReportRejection(new(ConnectionRejection.PeerAt(remote), DescribeMismatch(pin, ours, theirs)),
                 isConnectionError: !theirs.IsClient);
             system.EventStream.Publish(foreign);
         }
@@ -232,14 +233,16 @@ internal sealed class ClusterGate(
         message?.Payload is { Serializer: PaxiSerializer.FixedIdentifier, Manifest: PaxiSerializer.RequestsManifest };
 
     /// <summary>A refused peer stays reachable for Akka.Cluster, which could otherwise down the wrong side.</summary>
-    private bool IsPaxis(AkkaMessage? message) => (IsExclusive && _access.Control.Protection.Excluded.IsCompleted)
+    private bool IsPaxiTraffic(AkkaMessage? message) =>
+        (IsExclusive && _access.Control.Protection.Excluded.IsCompleted)
         || message?.Payload is { Serializer: PaxiSerializer.FixedIdentifier or HyperionSerializer.FixedIdentifier };
 
     private PeerInfo InfoOf(ClusterPin? pin) => pin is null
         ? _ids.OwnInfo with { AccessHash = IsTrusted && _ids.HostsReplica ? _access.Control.SecretHash : 0 }
         : new PeerInfo(pin.Id, 0, IsClient: true);
 
-    private PeerInfo WithAge(PeerInfo info) => info with { AccessAge = _access.Control.Protection.AgeMilliseconds };
+    private PeerInfo WithAccessAge(PeerInfo info) =>
+        info with { AccessAge = _access.Control.Protection.AgeMilliseconds };
 
     private State CheckAccess(State state, PeerInfo? peer)
     {
@@ -286,7 +289,7 @@ internal sealed class ClusterGate(
             : Requests.Pass;
     }
 
-    private void Hear(ByteString instruction)
+    private void OnInstruction(ByteString instruction)
     {
         var (handshake, info) = (AkkaHandshake.Find(instruction.Memory), PeerInfo.Find(instruction.Memory));
         if (handshake is not null || info is not null)
@@ -309,14 +312,14 @@ internal sealed class ClusterGate(
     }
 
     /// <summary>Returns null for a message that is dropped.</summary>
-    private ByteString? Screen(ByteString frame)
+    private ByteString? FilterInbound(ByteString frame)
     {
         try
         {
             var state = StateFor(frame);
             if (state.IsExcluded)
             {
-                return IsPaxis(AkkaMessage.Find(frame.Memory)) ? null : frame;
+                return IsPaxiTraffic(AkkaMessage.Find(frame.Memory)) ? null : frame;
             }
 
             if (!state.IsUnverified || AkkaMessage.Find(frame.Memory) is not { } message)
@@ -328,7 +331,7 @@ internal sealed class ClusterGate(
             return message.Payload switch
             {
                 { Serializer: PaxiSerializer.FixedIdentifier, Manifest: PaxiSerializer.EnvelopeManifest } =>
-                    (message with { Payload = Marked(message.Payload, state.Peer) }).ToFrame(),
+                    (message with { Payload = WithClusterId(message.Payload, state.Peer) }).ToFrame(),
                 _ when IsRequest(message) => null,
                 _ when !state.IsForeign => frame,
                 { Serializer: PaxiSerializer.FixedIdentifier or HyperionSerializer.FixedIdentifier } => null,
@@ -341,7 +344,7 @@ internal sealed class ClusterGate(
         }
     }
 
-    private static AkkaPayload Marked(AkkaPayload envelope, ulong cluster)
+    private static AkkaPayload WithClusterId(AkkaPayload envelope, ulong cluster)
     {
         var writer = new WireWriter(sizeof(ulong) + envelope.Bytes.Length);
         writer.UInt64(cluster);
@@ -363,11 +366,11 @@ internal sealed class ClusterGate(
         _ids.Refresh();
         if (conflict is not null)
         {
-            Report(new(Peer: null, conflict), isConnectionError: true);
+            ReportRejection(new(Peer: null, conflict), isConnectionError: true);
         }
     }
 
-    private string Describe(ClusterPin? pin, PeerInfo own, PeerInfo peer)
+    private string DescribeMismatch(ClusterPin? pin, PeerInfo own, PeerInfo peer)
     {
         var (ours, theirs) = (DeploymentIdentity.Show(own.Cluster), DeploymentIdentity.Show(peer.Cluster));
         if (peer.IsClient)
@@ -395,7 +398,7 @@ internal sealed class ClusterGate(
         _access.Rejection = _dropReason = new(ConnectionRejection.PeerAt(remote), reason);
     }
 
-    private void Report(ConnectionRejection rejection, bool isConnectionError)
+    private void ReportRejection(ConnectionRejection rejection, bool isConnectionError)
     {
         warnings.Warn(rejection.Message);
         if (isConnectionError)
@@ -403,10 +406,10 @@ internal sealed class ClusterGate(
             _access.Rejection = rejection;
         }
 
-        _ = TryAgainAsync();
+        _ = RetryAfterMismatchAsync();
     }
 
-    private async Task TryAgainAsync()
+    private async Task RetryAfterMismatchAsync()
     {
         await Task.Delay(MismatchLifetime).ConfigureAwait(false);
         if (_isOpen || _connection.IsClosed)
@@ -437,6 +440,7 @@ internal sealed class ClusterGate(
 
         public bool IsForeign => IsUnverified && Own != 0;
 
+        /// <summary>Whether the <see cref="PeerAccessCheck"/> does not allow messages to or from the peer.</summary>
         public bool IsExcluded { get; init; }
 
         /// <summary>Whether the peer has said nothing about itself, and must be checked if it is a replica.</summary>

@@ -30,7 +30,7 @@ internal sealed partial class SocketConnection
                     await Task.Delay(pause).ConfigureAwait(false);
                 }
 
-                var reading = tls.ReadAsync(Room());
+                var reading = tls.ReadAsync(ReceiveBuffer());
                 run = reading.IsCompleted ? run + 1 : 0;
                 var bytes = await reading.ConfigureAwait(false);
                 if (bytes == 0)
@@ -38,7 +38,7 @@ internal sealed partial class SocketConnection
                     Close(DisassociateInfo.Unknown);
                 }
 
-                if (bytes == 0 || !Take(bytes))
+                if (bytes == 0 || !ProcessRead(bytes))
                 {
                     return;
                 }
@@ -69,7 +69,7 @@ internal sealed partial class SocketConnection
         {
             while (TakeWaiting())
             {
-                await tls.WriteAsync(_leaving.Written).ConfigureAwait(false);
+                await tls.WriteAsync(_inFlight.Written).ConfigureAwait(false);
             }
         }
         catch (Exception fault) when (IsEnd(fault))

@@ -14,8 +14,9 @@ namespace Paxi.Actors.Remoting;
 
 /// <summary>
 /// A connection of <see cref="SocketTransport"/>. The thread that has a frame writes it, unless another thread is
-/// already writing and takes it along. The frames of one read are delivered in one inline run. The connection closes
-/// once, for any reason, and notifies its listener. SocketConnection.Tls.cs has the part for TLS.
+/// already writing, which then sends that frame too. The frames of one read are delivered on the reading thread, in one
+/// run of <see cref="InlineExecution"/>. The connection closes once, for any reason, and notifies its listener.
+/// SocketConnection.Tls.cs has the part for TLS.
 /// </summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "An operation may still end when the socket is closed; "
     + "after that the arguments hold nothing but memory.")]
@@ -63,7 +64,7 @@ internal sealed partial class SocketConnection : AssociationHandle
 
     private readonly object _gate = new();
     private FrameBuffer _waiting = new();
-    private FrameBuffer _leaving = new();
+    private FrameBuffer _inFlight = new();
     private int _silentChecks;
     private bool _isSending;
     private bool _isEnding;
@@ -82,10 +83,10 @@ internal sealed partial class SocketConnection : AssociationHandle
         _system = system;
         _frames = new FrameReader(maxFrameBytes);
         _reading = new Reading(this);
-        _receiving.Completed += (_, _) => GoOnReceiving();
-        _sending.Completed += (_, _) => GoOnSending();
+        _receiving.Completed += (_, _) => OnReceiveCompleted();
+        _sending.Completed += (_, _) => OnSendCompleted();
         _ = ReadHandlerSource.Task.ContinueWith(
-            task => Listen(task.Result), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
+            task => StartReading(task.Result), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
             TaskScheduler.Default);
     }
 
@@ -156,7 +157,7 @@ internal sealed partial class SocketConnection : AssociationHandle
                 return false;
             }
 
-            var unsent = _waiting.Length + _leaving.Length + FrameReader.HeaderBytes + payload.Length;
+            var unsent = _waiting.Length + _inFlight.Length + FrameReader.HeaderBytes + payload.Length;
             if (Unsent?.TryResize(unsent) == false)
             {
                 return true;
@@ -244,8 +245,8 @@ internal sealed partial class SocketConnection : AssociationHandle
             return;
         }
 
-        var (sentAgain, probes) = (info[2], info[3]);
-        _silentChecks = sentAgain > 0 || probes > 1 ? _silentChecks + 1 : 0;
+        var (retransmissions, probes) = (info[2], info[3]);
+        _silentChecks = retransmissions > 0 || probes > 1 ? _silentChecks + 1 : 0;
         if (_silentChecks >= MaxSilentChecks)
         {
             Close(DisassociateInfo.Unknown);
@@ -280,7 +281,7 @@ internal sealed partial class SocketConnection : AssociationHandle
 
     // Reading.
 
-    private void Listen(IHandleEventListener listener)
+    private void StartReading(IHandleEventListener listener)
     {
         bool isClosed;
         listener = Cluster?.Before(listener) ?? listener;
@@ -320,7 +321,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         : _backlog.IsTooMuch() ? BacklogPause
         : null;
 
-    private Memory<byte> Room() => _frames.Room(endsWithFrame: Received is not null);
+    private Memory<byte> ReceiveBuffer() => _frames.Room(endsWithFrame: Received is not null);
 
     private void ReceiveOnPool() =>
         ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Receive(), this, preferLocal: false);
@@ -341,8 +342,8 @@ internal sealed partial class SocketConnection : AssociationHandle
                     return;
                 }
 
-                _receiving.SetBuffer(Room());
-                if (_socket.ReceiveAsync(_receiving) || !Take())
+                _receiving.SetBuffer(ReceiveBuffer());
+                if (_socket.ReceiveAsync(_receiving) || !ProcessRead())
                 {
                     return;
                 }
@@ -362,9 +363,9 @@ internal sealed partial class SocketConnection : AssociationHandle
         {
             using var plain = Tls is null ? new UnauthenticatedStream(_socket) : null;
             var stream = Tls ?? (Stream)plain!;
-            while (stream.Read(_frames.Room().Span) is > 0 and var bytes && Take(bytes))
+            while (stream.Read(_frames.Room().Span) is > 0 and var bytes && ProcessRead(bytes))
             {
-                // Take has handed on the frames.
+                // ProcessRead has delivered the frames.
             }
 
             Close(DisassociateInfo.Unknown);
@@ -375,16 +376,16 @@ internal sealed partial class SocketConnection : AssociationHandle
         }
     }
 
-    private void GoOnReceiving()
+    private void OnReceiveCompleted()
     {
-        if (Take())
+        if (ProcessRead())
         {
             Receive();
         }
     }
 
     /// <summary>Processes a completed read. Returns false if the connection has ended.</summary>
-    private bool Take()
+    private bool ProcessRead()
     {
         if (_receiving.SocketError != SocketError.Success || _receiving.BytesTransferred == 0)
         {
@@ -392,10 +393,10 @@ internal sealed partial class SocketConnection : AssociationHandle
             return false;
         }
 
-        return Take(_receiving.BytesTransferred);
+        return ProcessRead(_receiving.BytesTransferred);
     }
 
-    private bool Take(int bytes)
+    private bool ProcessRead(int bytes)
     {
         _firstBytes?.TrySetResult();
         if (!_frames.TryTake(bytes))
@@ -420,7 +421,7 @@ internal sealed partial class SocketConnection : AssociationHandle
             if (Received is not null)
             {
                 // This frees a large buffer, which would not be counted during a pause.
-                _ = Room();
+                _ = ReceiveBuffer();
             }
         }
 
@@ -469,8 +470,8 @@ internal sealed partial class SocketConnection : AssociationHandle
         {
             while (TakeWaiting())
             {
-                _sending.SetBuffer(_leaving.Written);
-                if (_socket.SendAsync(_sending) || !IsSent())
+                _sending.SetBuffer(_inFlight.Written);
+                if (_socket.SendAsync(_sending) || !CheckSendResult())
                 {
                     return;
                 }
@@ -486,11 +487,11 @@ internal sealed partial class SocketConnection : AssociationHandle
     {
         lock (_gate)
         {
-            _leaving.Clear();
-            (_waiting, _leaving) = (_leaving, _waiting);
-            Unsent?.TryResize(_leaving.Length);
+            _inFlight.Clear();
+            (_waiting, _inFlight) = (_inFlight, _waiting);
+            Unsent?.TryResize(_inFlight.Length);
             CountUnsent();
-            if (_leaving.Length > 0 && !_isClosed)
+            if (_inFlight.Length > 0 && !_isClosed)
             {
                 return true;
             }
@@ -507,9 +508,9 @@ internal sealed partial class SocketConnection : AssociationHandle
     }
 
     /// <summary>Requires the lock. A closing connection reports 0, so it does not hold up its successor.</summary>
-    private void CountUnsent() => _unsent.Value = _isEnding ? 0 : _waiting.Length + _leaving.Length;
+    private void CountUnsent() => _unsent.Value = _isEnding ? 0 : _waiting.Length + _inFlight.Length;
 
-    private bool IsSent()
+    private bool CheckSendResult()
     {
         if (_sending.SocketError == SocketError.Success)
         {
@@ -544,9 +545,9 @@ internal sealed partial class SocketConnection : AssociationHandle
         }
     }
 
-    private void GoOnSending()
+    private void OnSendCompleted()
     {
-        if (IsSent())
+        if (CheckSendResult())
         {
             Send();
         }

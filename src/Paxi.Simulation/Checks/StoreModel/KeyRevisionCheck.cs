@@ -10,7 +10,7 @@ internal sealed class KeyRevisionCheck : Check
 
     private readonly Dictionary<(string Key, long Revision), string?> _values = [];
     private readonly Dictionary<(string Key, string Value), long> _revisions = [];
-    private readonly Dictionary<string, long> _floors = [];
+    private readonly Dictionary<string, long> _minRevisions = [];
     private readonly HashSet<(string Key, long Revision)> _replaced = [];
 
     /// <summary>The last revision of each key that a sweep has erased.</summary>
@@ -21,7 +21,7 @@ internal sealed class KeyRevisionCheck : Check
     public override string Source => "docs/concepts/per-object-store.md, Revisions";
 
     /// <summary>A lower bound on the key's revision, from the replies so far; 0 if none had one.</summary>
-    public long FloorOf(string key) => _floors.GetValueOrDefault(key);
+    public long FloorOf(string key) => _minRevisions.GetValueOrDefault(key);
 
     /// <summary>Records that the key was erased, so it shows revision 0 until it is written again.</summary>
     public void Erased(string key, long revision) => _erased[key] = Math.Max(revision, _erased.GetValueOrDefault(key));
@@ -52,12 +52,12 @@ internal sealed class KeyRevisionCheck : Check
             Violate($"the value {value} of {key} has both revision {_revisions[(key, value)]} and {revision}");
         }
 
-        Raise(key, revision);
+        RaiseMinRevision(key, revision);
     }
 
     /// <summary>Records a successful write whose reply has no revision.</summary>
     /// <param name="floor">The <see cref="FloorOf"/> the key when the write was sent.</param>
-    public void Wrote(string key, long floor) => Raise(key, floor == 0 ? 0 : floor + 1);
+    public void Wrote(string key, long floor) => RaiseMinRevision(key, floor == 0 ? 0 : floor + 1);
 
     /// <summary>Checks a successful write that was conditional on the key being at this revision.</summary>
     public void Replaced(string key, long revision, long floor)
@@ -68,5 +68,6 @@ internal sealed class KeyRevisionCheck : Check
         }
     }
 
-    private void Raise(string key, long revision) => _floors[key] = Math.Max(FloorOf(key), revision);
+    private void RaiseMinRevision(string key, long revision) =>
+        _minRevisions[key] = Math.Max(FloorOf(key), revision);
 }

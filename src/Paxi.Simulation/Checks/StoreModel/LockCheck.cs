@@ -14,22 +14,22 @@ internal sealed class LockCheck : Check
     /// <summary>The client found that it held the lock at that revision, or wrote under it then.</summary>
     public void Holds(string name, long client, long fence, long revision)
     {
-        if (!_locks.TryGetValue(name, out var tenures))
+        if (!_locks.TryGetValue(name, out var byFence))
         {
-            _locks.Add(name, tenures = []);
+            _locks.Add(name, byFence = []);
         }
 
-        var known = tenures.GetValueOrDefault(fence) ?? new Tenure(client, fence, revision, revision);
+        var known = byFence.GetValueOrDefault(fence) ?? new Tenure(client, fence, revision, revision);
         if (known.Client != client)
         {
             Violate($"clients {known.Client} and {client} both hold {name} with fence {fence}");
         }
 
-        tenures[fence] = known with { First = Math.Min(known.First, revision), Last = Math.Max(known.Last, revision) };
-        var place = tenures.IndexOfKey(fence);
-        for (var index = Math.Max(1, place); index <= place + 1 && index < tenures.Count; index++)
+        byFence[fence] = known with { First = Math.Min(known.First, revision), Last = Math.Max(known.Last, revision) };
+        var position = byFence.IndexOfKey(fence);
+        for (var index = Math.Max(1, position); index <= position + 1 && index < byFence.Count; index++)
         {
-            var (earlier, later) = (tenures.Values[index - 1], tenures.Values[index]);
+            var (earlier, later) = (byFence.Values[index - 1], byFence.Values[index]);
             if (earlier.Last >= later.First)
             {
                 Violate($"client {earlier.Client} holds {name} with fence {earlier.Fence} at revision {earlier.Last}, "
@@ -38,5 +38,6 @@ internal sealed class LockCheck : Check
         }
     }
 
+    /// <summary>The first and last revision at which a client is known to have held a lock with one token.</summary>
     private sealed record Tenure(long Client, long Fence, long First, long Last);
 }

@@ -28,9 +28,9 @@ internal sealed class ModelStep
         var step = new ModelStep(state);
         var reply = command switch
         {
-            not StoreCommand => step.Plain(command),
+            not StoreCommand => step.DoPlainCommand(command),
             _ when state.HasRevisions || command is GetStoreStatus =>
-                Done() with { Store = step.Run(command, chosenId) },
+                Done() with { Store = step.DoStoreCommand(command, chosenId) },
             _ => Done() with { Store = step.Refuse(StoreFault.NotBegun) },
         };
         if (step._fault is { } fault)
@@ -61,7 +61,7 @@ internal sealed class ModelStep
             : fromStart >= 0 && (range.End.Span is [0] || bytes.SequenceCompareTo(range.End.Span) < 0);
     }
 
-    private static List<StoreEntry> In(ImmutableSortedDictionary<string, StoreEntry> keys, KeyRange range) =>
+    private static List<StoreEntry> EntriesIn(ImmutableSortedDictionary<string, StoreEntry> keys, KeyRange range) =>
         [.. keys.Values.Where(entry => IsIn(range, entry.Key))];
 
     private static int Compare(StoreEntry left, StoreEntry right, EntryField field) => field switch
@@ -94,11 +94,11 @@ internal sealed class ModelStep
         return new StoreResult();
     }
 
-    private Reply Plain(Command command)
+    private Reply DoPlainCommand(Command command)
     {
         if (command is Transact all)
         {
-            return Done() with { Parts = [.. all.Commands.Select(Plain)] };
+            return Done() with { Parts = [.. all.Commands.Select(DoPlainCommand)] };
         }
 
         var key = ((KeyCommand)command).Key;
@@ -121,19 +121,19 @@ internal sealed class ModelStep
         return Done() with { Value = found?.Value, Swapped = swaps };
     }
 
-    private StoreResult Run(Command command, long chosenId = 0) => command switch
+    private StoreResult DoStoreCommand(Command command, long chosenId = 0) => command switch
     {
         Put put => DoPut(put),
         DeleteRange delete => DoDelete(delete),
         Scan scan => DoScan(scan),
         Conditional all when WritesTwice([all]) => Refuse(StoreFault.DuplicateKey),
-        Conditional all => Branch(all),
+        Conditional all => DoConditional(all),
         Compact compact => DoCompact(compact.Revision),
-        ReadChanges read => Changes(read),
-        GrantLease grant => Grant(grant.Id == 0 ? chosenId : grant.Id, grant.TimeToLive),
+        ReadChanges read => DoReadChanges(read),
+        GrantLease grant => DoGrant(grant.Id == 0 ? chosenId : grant.Id, grant.TimeToLive),
         RenewLeases renew =>
             new RenewResult([.. renew.Ids.Select(id => _state.Leases.GetValueOrDefault(id)?.TimeToLive ?? default)]),
-        RevokeLease revoke => Revoke(revoke.Id),
+        RevokeLease revoke => DoRevoke(revoke.Id),
         GetLease get => _state.Leases.GetValueOrDefault(get.Id) is { } lease
             ? new LeaseResult(get.Id, lease.TimeToLive, default, get.WantsKeys ? [.. _state.KeysOf(get.Id)] : [])
             : Refuse(StoreFault.NoSuchLease),
@@ -161,7 +161,7 @@ internal sealed class ModelStep
 
     private DeleteResult DoDelete(DeleteRange delete)
     {
-        var found = In(_state.Keys, delete.Range);
+        var found = EntriesIn(_state.Keys, delete.Range);
         found.ForEach(entry => Remove(entry.Key));
         return new DeleteResult(found.Count, delete.WantsPrevious ? found : []);
     }
@@ -174,7 +174,7 @@ internal sealed class ModelStep
             return Refuse(scan.Revision > _state.Revision ? StoreFault.FutureRevision : StoreFault.Compacted);
         }
 
-        var all = In(scan.Revision == 0 ? _state.Keys : _state.At(scan.Revision).Keys, scan.Range);
+        var all = EntriesIn(scan.Revision == 0 ? _state.Keys : _state.At(scan.Revision).Keys, scan.Range);
         var chosen = all
             .Where(entry => !scan.CountOnly && IsWithin(entry.ModRevision, scan.MinModRevision, scan.MaxModRevision)
                 && IsWithin(entry.CreateRevision, scan.MinCreateRevision, scan.MaxCreateRevision))
@@ -190,22 +190,23 @@ internal sealed class ModelStep
     }
 
     /// <summary>As in etcd, the conditions of a nested transaction see the store before the outer one.</summary>
-    private ConditionalResult Branch(Conditional all)
+    private ConditionalResult DoConditional(Conditional all)
     {
         var holds = all.When.All(Holds);
-        return new ConditionalResult(holds, [.. (holds ? all.Then : all.Else).Select(operation => Run(operation))]);
+        return new ConditionalResult(
+            holds, [.. (holds ? all.Then : all.Else).Select(operation => DoStoreCommand(operation))]);
     }
 
     private bool Holds(Condition condition)
     {
-        var found = In(_before.Keys, condition.Range);
-        var named = new StoreEntry(
+        var found = EntriesIn(_before.Keys, condition.Range);
+        var operand = new StoreEntry(
             "", condition.Value, condition.Number, condition.Number, condition.Number, condition.Number);
         return found.Count > 0
             ? found.TrueForAll(Matches)
             : condition.Field != EntryField.Value && Matches(new("", default, 0, 0, 0, 0));
 
-        bool Matches(StoreEntry entry) => (condition.Relation, Compare(entry, named, condition.Field))
+        bool Matches(StoreEntry entry) => (condition.Relation, Compare(entry, operand, condition.Field))
             is (Relation.Equal, 0) or (Relation.Greater, > 0) or (Relation.Less, < 0) or (Relation.NotEqual, not 0);
     }
 
@@ -220,7 +221,7 @@ internal sealed class ModelStep
         return new StoreResult();
     }
 
-    private StoreResult Changes(ReadChanges read)
+    private StoreResult DoReadChanges(ReadChanges read)
     {
         var from = read.FromRevision == 0 ? _state.Revision + 1 : read.FromRevision;
         if (from < _state.Oldest && !_state.ServesCompacted)
@@ -240,7 +241,7 @@ internal sealed class ModelStep
         return new ChangesResult(reported, Math.Max(from, _state.Revision + 1), NextIndex: 0);
     }
 
-    private StoreResult Grant(long id, TimeSpan asked)
+    private StoreResult DoGrant(long id, TimeSpan asked)
     {
         if (_state.Leases.ContainsKey(id))
         {
@@ -252,7 +253,7 @@ internal sealed class ModelStep
         return new LeaseResult(id, timeToLive, timeToLive, []);
     }
 
-    private StoreResult Revoke(long id)
+    private StoreResult DoRevoke(long id)
     {
         if (!_state.Leases.ContainsKey(id))
         {

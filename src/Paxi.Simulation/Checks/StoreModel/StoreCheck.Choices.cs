@@ -12,13 +12,13 @@ internal sealed partial class StoreCheck
     /// <summary>An upper bound on what the store counts for a change, besides its key and two values.</summary>
     private const int ChangeBytes = 96;
 
-    private readonly HashSet<long> _chosen = [];
+    private readonly HashSet<long> _chosenLeaseIds = [];
 
     /// <summary>When all faults had healed, so that leases must expire in time; null before that.</summary>
     public TimeSpan? HealthySince { get; set; }
 
     /// <summary>By when all leases must have expired, if none is renewed.</summary>
-    public TimeSpan LastDue => State.Leases.Values.Select(Due).DefaultIfEmpty().Max();
+    public TimeSpan LastDue => State.Leases.Values.Select(ExpiryDeadline).DefaultIfEmpty().Max();
 
     public int Expired { get; private set; }
 
@@ -50,7 +50,7 @@ internal sealed partial class StoreCheck
     private long ChosenId()
     {
         var id = choices.Leases().FirstOrDefault(id => !State.Leases.ContainsKey(id));
-        if (id == 0 || !_chosen.Add(id))
+        if (id == 0 || !_chosenLeaseIds.Add(id))
         {
             Violate(Text($"a grant has made {(id == 0 ? "no new lease" : Text($"a second lease {id}"))}"));
         }
@@ -58,7 +58,7 @@ internal sealed partial class StoreCheck
         return id;
     }
 
-    private ModelState FollowReplicas(ModelState state, byte[] body)
+    private ModelState ApplyInternalCommand(ModelState state, byte[] body)
     {
         switch (StoreBodies.CodeOf(body))
         {
@@ -67,7 +67,8 @@ internal sealed partial class StoreCheck
             case StoreCode.Tick:
                 return ExpireLeases(state);
             default:
-                Violate($"a command takes effect that no client has sent: 0x{Cut(Convert.ToHexStringLower(body))}");
+                Violate(
+                    $"a command takes effect that no client has sent: 0x{Truncate(Convert.ToHexStringLower(body))}");
                 return state;
         }
     }
@@ -125,7 +126,7 @@ internal sealed partial class StoreCheck
     }
 
     /// <summary>Records an acknowledged grant or renewal, which may arrive after the lease has expired.</summary>
-    private void Promise(ModelLease lease, TimeSpan sentAt)
+    private void RecordAcknowledgment(ModelLease lease, TimeSpan sentAt)
     {
         lease.SentAt = lease.SentAt > sentAt ? lease.SentAt : sentAt;
         CheckNotEarly(lease);
@@ -141,16 +142,16 @@ internal sealed partial class StoreCheck
         }
     }
 
-    private TimeSpan Due(ModelLease lease) =>
+    private TimeSpan ExpiryDeadline(ModelLease lease) =>
         (HealthySince > lease.RenewedAt ? HealthySince.Value : lease.RenewedAt) + bounds.MaxLifetime(lease.TimeToLive);
 
     private void CheckNotLate(ModelLease lease)
     {
-        if (HealthySince is { } since && now() > Due(lease))
+        if (HealthySince is { } since && now() > ExpiryDeadline(lease))
         {
             Violate(NotLate, Manual, Text($"lease {lease.Id} of {lease.TimeToLive.TotalMilliseconds} ms, renewed at ")
                 + Text($"{lease.RenewedAt.TotalMilliseconds:0} ms, ")
-                + Text($"still exists after {Due(lease).TotalMilliseconds:0} ms with the keys ")
+                + Text($"still exists after {ExpiryDeadline(lease).TotalMilliseconds:0} ms with the keys ")
                 + Text($"[{string.Join(", ", State.KeysOf(lease.Id))}]; ")
                 + Text($"the faults healed at {since.TotalMilliseconds:0} ms"));
         }

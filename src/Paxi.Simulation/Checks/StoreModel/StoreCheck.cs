@@ -6,10 +6,11 @@ using Paxi.Actors.Store;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// Checks every reply against the model. The model executes the clients' commands in the order in which they first take
-/// effect, and keeps each state. A write must match one such step after it was sent, which no other write has matched.
-/// A read or a refusal must match a state that is at least as new as any that a reply had shown before it was sent.
-/// Together these form a linearization, wherever the order came from.
+/// Checks that the store is linearizable, by comparing every reply with a reference model (<see cref="ModelStep"/>).
+/// The model executes the clients' commands in the order in which they first take effect, and keeps each state. A write
+/// must match one such step after it was sent, which no other write has matched. A read or a refusal must match a state
+/// that is at least as new as any that a reply had shown before it was sent. Together these form a linearization,
+/// wherever the order came from.
 /// </summary>
 internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bounds, Func<TimeSpan> now) : Check
 {
@@ -24,10 +25,10 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
     private readonly List<Call> _calls = [];
 
     /// <summary>The index of the latest state that a reply has shown.</summary>
-    private int _answered;
+    private int _latestShownState;
 
     /// <summary>The highest revision that a reply has contained.</summary>
-    private long _revision;
+    private long _highestRevision;
 
     public override string Name => "answers of the store";
 
@@ -43,7 +44,8 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
     /// <returns>The callback for its reply.</returns>
     public Action<Reply> Begin(long client, Command command, UInt128 body, ReadMode mode)
     {
-        var call = new Call(client, command, now(), _states.Count, mode == ReadMode.Any ? null : _answered, _revision);
+        var call = new Call(
+            client, command, now(), _states.Count, mode == ReadMode.Any ? null : _latestShownState, _highestRevision);
         _calls.Add(call);
         Write? write = null;
         if (!KeyValueCodec.IsReadOnly(command))
@@ -52,7 +54,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
             write.Allowed++;
         }
 
-        return reply => End(call, write, reply);
+        return reply => OnReply(call, write, reply);
     }
 
     /// <summary>Executes a command on the model when it first takes effect at any replica.</summary>
@@ -65,25 +67,25 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
                 state, write.Command, write.Command is GrantLease { Id: 0 } ? ChosenId() : 0);
             if (reply.Outcome == Outcome.Done)
             {
-                Spend(write);
+                UseAttempt(write);
                 write.Effects.Add(new Effect(_states.Count, reply));
                 Array.ForEach(LeasesOf(write.Command, reply, state), lease => lease.RenewedAt = now());
             }
         }
         else
         {
-            state = FollowReplicas(state, body);
+            state = ApplyInternalCommand(state, body);
         }
 
         _states.Add(FollowCompaction(state));
     }
 
-    private void End(Call call, Write? write, Reply reply)
+    private void OnReply(Call call, Write? write, Reply reply)
     {
         (call.Reply, call.End) = (reply, now());
         if (reply.Outcome == Outcome.Failed && write is not null)
         {
-            Spend(write);
+            UseAttempt(write);
         }
 
         if (reply is { Outcome: Outcome.Failed, FailureKind: FailureKind.Invalid, Store: null })
@@ -104,23 +106,25 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
                 Violate(Text($"{call}, and revision {call.Revision} was reported before it was sent"));
             }
 
-            _revision = Math.Max(_revision, result.Revision);
+            _highestRevision = Math.Max(_highestRevision, result.Revision);
         }
 
-        // A watch takes a lower revision in a later linearizable read for a reset, so a pushed revision counts too.
-        if (IsHeld(call.Command) && reply.Store is ChangesResult pushed)
+        // A watch treats a lower revision in a later linearizable read as a reset, so a long poll's counts too.
+        if (IsLongPoll(call.Command) && reply.Store is ChangesResult pushed)
         {
-            _revision = Math.Max(_revision, pushed.Revision);
+            _highestRevision = Math.Max(_highestRevision, pushed.Revision);
         }
 
-        var place = write is not null && reply.Outcome == Outcome.Done ? Claim(call, write, reply) : Find(call, reply);
-        _answered = call.Earliest is null ? _answered : Math.Max(_answered, place);
+        var stateIndex = write is not null && reply.Outcome == Outcome.Done
+            ? MatchWrite(call, write, reply)
+            : MatchRead(call, reply);
+        _latestShownState = call.Earliest is null ? _latestShownState : Math.Max(_latestShownState, stateIndex);
     }
 
     /// <summary>
     /// Among equal commands, the first to complete takes the earliest effect, which leaves the others most choice.
     /// </summary>
-    private int Claim(Call call, Write write, Reply reply)
+    private int MatchWrite(Call call, Write write, Reply reply)
     {
         var answer = StoreText.Of(reply);
         var index = write.Effects.FindIndex(
@@ -129,21 +133,21 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         {
             var other = write.Effects.FindLast(effect => effect.Place >= call.Next)?.Reply
                 ?? ModelStep.Do(State, call.Command).Reply;
-            Violate($"{call}; no step of the model matches; the model answers {Cut(StoreText.Of(other))}");
+            Violate($"{call}; no step of the model matches; the model answers {Truncate(StoreText.Of(other))}");
             return 0;
         }
 
-        var place = write.Effects[index].Place;
+        var stateIndex = write.Effects[index].Place;
         write.Effects.RemoveAt(index);
-        foreach (var lease in LeasesOf(call.Command, reply, _states[place]))
+        foreach (var lease in LeasesOf(call.Command, reply, _states[stateIndex]))
         {
-            Promise(lease, call.Start);
+            RecordAcknowledgment(lease, call.Start);
         }
 
-        return place;
+        return stateIndex;
     }
 
-    private int Find(Call call, Reply reply)
+    private int MatchRead(Call call, Reply reply)
     {
         var answer = StoreText.Of(reply);
         if (reply.Store is LeaseResult lease && (lease.Remaining < TimeSpan.Zero || lease.Remaining > lease.TimeToLive))
@@ -156,31 +160,31 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         string? expected = null;
         for (var step = 0; step < _states.Count - min; step++)
         {
-            var place = call.Earliest is null ? _states.Count - 1 - step : min + step;
-            if (reply.Store is { Revision: > 0 } result && result.Revision != _states[place].Revision)
+            var stateIndex = call.Earliest is null ? _states.Count - 1 - step : min + step;
+            if (reply.Store is { Revision: > 0 } result && result.Revision != _states[stateIndex].Revision)
             {
                 continue;
             }
 
-            // A held read survives a compaction during its wait. Its changes must still be complete.
-            var state = IsHeld(call.Command) && reply.Outcome == Outcome.Done
-                ? _states[place] with { ServesCompacted = true }
-                : _states[place];
+            // A long poll survives a compaction during its wait. Its changes must still be complete.
+            var state = IsLongPoll(call.Command) && reply.Outcome == Outcome.Done
+                ? _states[stateIndex] with { ServesCompacted = true }
+                : _states[stateIndex];
             expected = StoreText.Of(ModelStep.Do(state, call.Command).Reply);
             if (expected == answer)
             {
-                return place;
+                return stateIndex;
             }
         }
 
         var message = $"{call}; " + (expected is null
             ? Text($"the model was at revisions {_states[min].Revision} to {State.Revision} meanwhile")
-            : $"the model answers {Cut(expected)}");
+            : $"the model answers {Truncate(expected)}");
         Violate(call.Command is ReadChanges ? Watches : Name, call.Command is ReadChanges ? Manual : Source, message);
         return 0;
     }
 
-    private void Spend(Write write)
+    private void UseAttempt(Write write)
     {
         if (--write.Allowed < 0)
         {
@@ -190,9 +194,10 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         }
     }
 
-    private static bool IsHeld(Command command) => command is ReadChanges read && WatchHold.ChannelOf(read) is not null;
+    private static bool IsLongPoll(Command command) =>
+        command is ReadChanges read && WatchHold.ChannelOf(read) is not null;
 
-    private static string Cut(string text) => text.Length <= MaxShownLength ? text : $"{text[..MaxShownLength]}…";
+    private static string Truncate(string text) => text.Length <= MaxShownLength ? text : $"{text[..MaxShownLength]}…";
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 
@@ -223,7 +228,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         public override string ToString() =>
             Text($"{Start.TotalMilliseconds:0.000} to ")
             + Text($"{(End is { } end ? Text($"{end.TotalMilliseconds:0.000}") : "?")} ms, ")
-            + Text($"client {Client}: {Cut(StoreText.Of(Command))}{(Earliest is null ? " (any)" : "")}")
-            + (Reply is null ? "" : $" → {Cut(StoreText.Of(Reply))}");
+            + Text($"client {Client}: {Truncate(StoreText.Of(Command))}{(Earliest is null ? " (any)" : "")}")
+            + (Reply is null ? "" : $" → {Truncate(StoreText.Of(Reply))}");
     }
 }

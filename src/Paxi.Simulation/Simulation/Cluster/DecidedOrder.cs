@@ -33,7 +33,7 @@ internal sealed class DecidedOrder
     {
         ArgumentNullException.ThrowIfNull(history);
         var operations = history.Operations;
-        var order = Writes(operations);
+        var order = WritesInOrder(operations);
         var reads = new ReadPlacement(operations, order);
         for (var index = 0; index < operations.Count; index++)
         {
@@ -43,7 +43,7 @@ internal sealed class DecidedOrder
             }
         }
 
-        return reads.TryPlace(out var all) && Holds(operations, all);
+        return reads.TryPlace(out var all) && IsLinearization(operations, all);
     }
 
     internal static IReadOnlyList<Operation> PartsOf(Operation operation) =>
@@ -56,7 +56,7 @@ internal sealed class DecidedOrder
     /// results and times. Among those that fit, one with a previous value is preferred, because a null result fits
     /// everywhere. Ties go to the one that ended first.
     /// </summary>
-    private List<int> Writes(IReadOnlyList<Operation> operations)
+    private List<int> WritesInOrder(IReadOnlyList<Operation> operations)
     {
         var order = new List<int>();
         var taken = new HashSet<int>();
@@ -68,8 +68,8 @@ internal sealed class DecidedOrder
             {
                 var operation = operations[candidate];
                 if (operation.Ok != false && !taken.Contains(candidate) && operation.Start <= time
-                    && Fits(store, operation)
-                    && (next is null || Rank(operation).CompareTo(Rank(operations[next.Value])) < 0))
+                    && MatchesState(store, operation)
+                    && (next is null || MatchPriority(operation).CompareTo(MatchPriority(operations[next.Value])) < 0))
                 {
                     next = candidate;
                 }
@@ -85,10 +85,10 @@ internal sealed class DecidedOrder
         return order;
     }
 
-    private static (bool IsSilent, long End) Rank(Operation operation) =>
+    private static (bool IsSilent, long End) MatchPriority(Operation operation) =>
         (PartsOf(operation).All(part => part.Result is null), operation.End ?? long.MaxValue);
 
-    private static bool Fits(Dictionary<string, string?> store, Operation operation)
+    private static bool MatchesState(Dictionary<string, string?> store, Operation operation)
     {
         var part = new Dictionary<string, string?>();
         foreach (var step in PartsOf(operation))
@@ -105,7 +105,7 @@ internal sealed class DecidedOrder
         var agrees = true;
         foreach (var part in PartsOf(operation))
         {
-            agrees &= Agrees(store, part, operation.Ok == true);
+            agrees &= ReplayPart(store, part, operation.Ok == true);
         }
 
         return agrees;
@@ -115,7 +115,7 @@ internal sealed class DecidedOrder
     /// Verifies the linearization: it has every completed operation once, respects real time, and reproduces every
     /// result.
     /// </summary>
-    private static bool Holds(IReadOnlyList<Operation> operations, IReadOnlyList<int> order)
+    private static bool IsLinearization(IReadOnlyList<Operation> operations, IReadOnlyList<int> order)
     {
         var seen = new HashSet<int>();
         var store = new Dictionary<string, string?>();
@@ -138,7 +138,7 @@ internal sealed class DecidedOrder
         return Enumerable.Range(0, operations.Count).All(index => operations[index].Ok != true || seen.Contains(index));
     }
 
-    private static bool Agrees(Dictionary<string, string?> store, Operation part, bool isAnswered)
+    private static bool ReplayPart(Dictionary<string, string?> store, Operation part, bool isAnswered)
     {
         var found = store.GetValueOrDefault(part.Key);
         var swaps = part.Kind == OperationKind.CompareAndSet && found == part.Expected;
@@ -158,7 +158,8 @@ internal sealed class DecidedOrder
 }
 
 /// <summary>
-/// Places each read at the earliest position among the writes that respects real time and gives its result.
+/// Places each read at the earliest position among the writes that respects real time and gives its result. Position n
+/// is the state after the first n writes.
 /// </summary>
 internal sealed class ReadPlacement
 {
@@ -170,11 +171,11 @@ internal sealed class ReadPlacement
     public ReadPlacement(IReadOnlyList<Operation> operations, List<int> writes)
     {
         (_operations, _writes) = (operations, writes);
-        for (var place = 0; place < writes.Count; place++)
+        for (var position = 0; position < writes.Count; position++)
         {
-            foreach (var part in DecidedOrder.PartsOf(operations[writes[place]]))
+            foreach (var part in DecidedOrder.PartsOf(operations[writes[position]]))
             {
-                Write(part, place + 1);
+                RecordVersion(part, position + 1);
             }
         }
     }
@@ -186,56 +187,57 @@ internal sealed class ReadPlacement
     {
         order = [];
         var byStart = _reads.OrderBy(read => _operations[read].Start).ToArray();
-        var endedWrites = Enumerable.Range(0, _writes.Count).Where(place => _operations[_writes[place]].End is not null)
-            .OrderBy(place => _operations[_writes[place]].End).ToArray();
+        var endedWrites = Enumerable.Range(0, _writes.Count)
+            .Where(position => _operations[_writes[position]].End is not null)
+            .OrderBy(position => _operations[_writes[position]].End).ToArray();
         var endedReads = new PriorityQueue<int, long>();
         var placed = new List<int>[_writes.Count + 1];
-        var (min, next) = (0, 0);
+        var (earliest, next) = (0, 0);
         foreach (var read in byStart)
         {
             var start = _operations[read].Start;
             for (; next < endedWrites.Length && _operations[_writes[endedWrites[next]]].End < start; next++)
             {
-                min = Math.Max(min, endedWrites[next] + 1);
+                earliest = Math.Max(earliest, endedWrites[next] + 1);
             }
 
             while (endedReads.TryPeek(out var earlier, out var end) && end < start)
             {
                 endedReads.Dequeue();
-                min = Math.Max(min, earlier);
+                earliest = Math.Max(earliest, earlier);
             }
 
-            if (Find(read, min) is not { } place)
+            if (FindPosition(read, earliest) is not { } position)
             {
                 return false;
             }
 
-            (placed[place] ??= []).Add(read);
-            endedReads.Enqueue(place, _operations[read].End!.Value);
+            (placed[position] ??= []).Add(read);
+            endedReads.Enqueue(position, _operations[read].End!.Value);
         }
 
-        for (var place = 0; place <= _writes.Count; place++)
+        for (var position = 0; position <= _writes.Count; position++)
         {
-            if (place > 0)
+            if (position > 0)
             {
-                order.Add(_writes[place - 1]);
+                order.Add(_writes[position - 1]);
             }
 
-            order.AddRange(placed[place] ?? []);
+            order.AddRange(placed[position] ?? []);
         }
 
         return true;
     }
 
-    private int? Find(int read, int min)
+    private int? FindPosition(int read, int earliest)
     {
         var parts = DecidedOrder.PartsOf(_operations[read]);
-        for (var place = min; place <= _writes.Count;)
+        for (var position = earliest; position <= _writes.Count;)
         {
-            var next = place;
+            var next = position;
             foreach (var part in parts)
             {
-                if (Next(part.Key, part.Result, next) is not { } later)
+                if (FirstPositionWith(part.Key, part.Result, next) is not { } later)
                 {
                     return null;
                 }
@@ -243,30 +245,30 @@ internal sealed class ReadPlacement
                 next = later;
             }
 
-            if (next == place)
+            if (next == position)
             {
-                return place;
+                return position;
             }
 
-            place = next;
+            position = next;
         }
 
         return null;
     }
 
-    /// <summary>The first place, at or after <paramref name="min"/>, where the key has that value.</summary>
-    private int? Next(string key, string? value, int min)
+    /// <summary>The first position, at or after <paramref name="earliest"/>, where the key has that value.</summary>
+    private int? FirstPositionWith(string key, string? value, int earliest)
     {
         if (!_versions.TryGetValue(key, out var versions))
         {
-            return value is null ? min : null;
+            return value is null ? earliest : null;
         }
 
         var (low, high) = (0, versions.Count);
         while (low < high)
         {
             var middle = (low + high) / 2;
-            (low, high) = versions[middle].From <= min ? (middle + 1, high) : (low, middle);
+            (low, high) = versions[middle].From <= earliest ? (middle + 1, high) : (low, middle);
         }
 
         for (var index = low - 1; index < versions.Count; index++)
@@ -274,14 +276,14 @@ internal sealed class ReadPlacement
             var current = index < 0 ? null : versions[index].Value;
             if (current == value)
             {
-                return index < low ? min : versions[index].From;
+                return index < low ? earliest : versions[index].From;
             }
         }
 
         return null;
     }
 
-    private void Write(Operation part, int place)
+    private void RecordVersion(Operation part, int position)
     {
         if (!_versions.TryGetValue(part.Key, out var versions))
         {
@@ -301,12 +303,12 @@ internal sealed class ReadPlacement
             return;
         }
 
-        if (versions.Count > 0 && versions[^1].From == place)
+        if (versions.Count > 0 && versions[^1].From == position)
         {
             // A transaction wrote the key twice, and no reader can see the intermediate value.
             versions.RemoveAt(versions.Count - 1);
         }
 
-        versions.Add((place, value));
+        versions.Add((position, value));
     }
 }

@@ -13,16 +13,16 @@ internal sealed class KeyLives(SimulatedCluster cluster)
 {
     public const string Title = "only dead keys are erased";
 
-    private readonly Dictionary<long, string[]> _proposed = [];
+    private readonly Dictionary<long, string[]> _keysByProposedSweep = [];
 
     /// <summary>The epochs that have erased each key.</summary>
     private readonly Dictionary<string, List<long>> _erasedIn = [];
 
     /// <summary>The epochs that have committed a sweep, and the last of them that each replica has applied.</summary>
-    private readonly List<long> _committed = [];
-    private readonly Dictionary<ReplicaId, long> _applied = [];
+    private readonly List<long> _committedSweeps = [];
+    private readonly Dictionary<ReplicaId, long> _lastAppliedSweep = [];
 
-    private long _swept;
+    private long _latestSweep;
 
     /// <summary>Raised when the first replica enters an epoch without the key.</summary>
     public event Action<string>? Erased;
@@ -34,31 +34,32 @@ internal sealed class KeyLives(SimulatedCluster cluster)
             : key;
 
     public void OnProposed(long epoch, IEnumerable<ObjectKey> keys) =>
-        _proposed[epoch] = [.. keys.Select(static key => key.ToString())];
+        _keysByProposedSweep[epoch] = [.. keys.Select(static key => key.ToString())];
 
     public void OnBegan(ReplicaId replica, Epoch epoch)
     {
-        if (!_proposed.TryGetValue(epoch.Generation.SweptEpoch, out var keys))
+        if (!_keysByProposedSweep.TryGetValue(epoch.Generation.SweptEpoch, out var keys))
         {
             return;
         }
 
-        var (applied, swept) = (_applied.GetValueOrDefault(replica), epoch.Generation.SweptEpoch);
-        if (swept > _swept)
+        var (applied, swept) = (_lastAppliedSweep.GetValueOrDefault(replica), epoch.Generation.SweptEpoch);
+        if (swept > _latestSweep)
         {
-            _committed.Add(_swept = swept);
+            _committedSweeps.Add(_latestSweep = swept);
             cluster.Coverage["sweeps"]++;
             cluster.Coverage["keys swept"] += keys.Length;
             foreach (var key in keys)
             {
-                CheckDead(new ObjectKey(key), epoch.Generation);
+                CheckErasable(new ObjectKey(key), epoch.Generation);
                 Erase(key, swept);
             }
         }
 
-        _applied[replica] = swept;
+        _lastAppliedSweep[replica] = swept;
         cluster.Ledger.Forget(
-            replica, _committed.Where(one => one > applied && one <= swept).SelectMany(one => _proposed[one]));
+            replica, _committedSweeps.Where(sweep => sweep > applied && sweep <= swept)
+                .SelectMany(sweep => _keysByProposedSweep[sweep]));
     }
 
     /// <summary>Checks that no slot is first executed in an epoch before the one that erased its key.</summary>
@@ -79,18 +80,22 @@ internal sealed class KeyLives(SimulatedCluster cluster)
         Erased?.Invoke(key);
     }
 
-    private void CheckDead(ObjectKey key, KeyGeneration generation)
+    /// <summary>
+    /// The key must be absent or a released lock. Its revision and fencing token must not exceed the epoch's floors,
+    /// above which a key that is created again continues.
+    /// </summary>
+    private void CheckErasable(ObjectKey key, KeyGeneration generation)
     {
         var store = IWrappedMachine.StoreWithin(cluster.Ledger.Reference)!;
         var versions = store.VersionsOf(key);
         var record = versions.IsAbsent ? null : LockRecord.ParseHeader(versions.Newest, out _);
         if (!versions.IsAbsent && record is not { IsHeld: false })
         {
-            Violate($"epoch {_swept} erases {key}, which has a value");
+            Violate($"epoch {_latestSweep} erases {key}, which has a value");
         }
         else if (store.RevisionOf(key).Mod > generation.RevisionFloor || record?.Fence > generation.FenceFloor)
         {
-            Violate($"epoch {_swept} erases {key}, whose revision or fencing token is above the floor");
+            Violate($"epoch {_latestSweep} erases {key}, whose revision or fencing token is above the floor");
         }
     }
 

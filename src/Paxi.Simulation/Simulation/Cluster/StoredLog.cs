@@ -13,7 +13,10 @@ namespace Paxi.TestKit.Simulation;
 /// <param name="Prefix">The prefix of all keys: the group's byte if a replica has several logs, else empty.</param>
 internal sealed record StoredLog(SimulatedDisk Disk, byte[] Prefix)
 {
+    /// <summary>A snapshot's header: its slot, ballot, length, chunk count and hash.</summary>
     private const int HeaderBytes = (3 * sizeof(long)) + sizeof(int) + SnapshotHeader.HashBytes;
+
+    /// <summary>The hash of the log, which ends the header if it is known.</summary>
     private const int LogHashBytes = 2 * sizeof(long);
 
     /// <summary>The slot of the current snapshot; 0 if there is none.</summary>

@@ -6,23 +6,24 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Starts a replica on an old or duplicate copy of its disk, once every other replica has stored a later state of it.
-/// The checks do not see what the replica does on the copy, so a decision that counts one of its votes is a violation.
-/// When it has stopped for good, it gets its real disk back.
+/// Tests that a replica stops if it starts on an old or duplicate copy of its disk, where it has forgotten votes. The
+/// replica gets the copy once every other replica has stored a later position of its journal. The checks do not see
+/// what the replica does on the copy, so a decision that counts one of its votes is a violation. When it has stopped
+/// permanently, it gets its real disk back.
 /// </summary>
 internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injector)
 {
     /// <summary>The check that a replica on such a copy stops.</summary>
     public const string CopiesStop = "old copies stop";
 
-    private static readonly TimeSpan s_poll = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The real disk, while the replica runs on the copy.</summary>
-    private DiskImage? _real;
+    private DiskImage? _realDisk;
 
     /// <summary>Whether no replica runs on a copy, or it has stored that it must stay stopped.</summary>
     public bool HasStopped =>
-        cluster.OnCopy is not { } victim || Open(cluster.Node(victim).Disk).StopReason is not null;
+        cluster.OnCopy is not { } victim || OpenJournal(cluster.Node(victim).Disk).StopReason is not null;
 
     /// <param name="began">Called when the replica is put on the copy.</param>
     public void Begin(DiskCopyEvent fault, ReplicaId victim, Action began)
@@ -41,14 +42,15 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
         }
 
         var disk = cluster.Node(victim).Disk;
-        var (copy, journal) = (disk.TakeImage(), Open(disk));
-        When(() => cluster.Started.All(other => other == victim || HasEvidence(other, victim, journal)), () =>
+        var (copy, journal) = (disk.TakeImage(), OpenJournal(disk));
+        PollUntil(() => cluster.Started.All(
+            other => other == victim || HasSeenLaterPosition(other, victim, journal)), () =>
         {
             began();
             injector.Crash(victim, fault.For, tearsLastWrite: false);
-            (_real, cluster.OnCopy) = (disk.TakeImage(), victim);
+            (_realDisk, cluster.OnCopy) = (disk.TakeImage(), victim);
             disk.Restore(copy);
-            When(() => HasStopped, () =>
+            PollUntil(() => HasStopped, () =>
             {
                 injector.Crash(victim, fault.For, tearsLastWrite: false);
                 PutRealDiskBack();
@@ -61,13 +63,13 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
     {
         var node = cluster.Node(cluster.OnCopy!.Value);
         node.Crash();
-        node.Disk.Restore(_real!);
-        (_real, cluster.OnCopy) = (null, null);
+        node.Disk.Restore(_realDisk!);
+        (_realDisk, cluster.OnCopy) = (null, null);
         cluster.Coverage["old copies stopped"]++;
     }
 
     /// <summary>Opens the journal's own records (table 0) as a replica that starts on the disk would.</summary>
-    private static TrackedJournal Open(SimulatedDisk disk)
+    private static TrackedJournal OpenJournal(SimulatedDisk disk)
     {
         var store = new MemoryJournalStore();
         store.Commit(
@@ -77,11 +79,11 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
         return journal;
     }
 
-    private bool HasEvidence(ReplicaId witness, ReplicaId victim, TrackedJournal copy) =>
-        Open(cluster.Node(witness).Disk).PositionOf(victim) is { } seen
+    private bool HasSeenLaterPosition(ReplicaId witness, ReplicaId victim, TrackedJournal copy) =>
+        OpenJournal(cluster.Node(witness).Disk).PositionOf(victim) is { } seen
         && (copy.Lineage with { Journal = seen.Journal }).Lacks(seen);
 
-    private void When(Func<bool> condition, Action then) => injector.After(s_poll, () =>
+    private void PollUntil(Func<bool> condition, Action then) => injector.After(s_pollInterval, () =>
     {
         if (condition())
         {
@@ -89,7 +91,7 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
         }
         else
         {
-            When(condition, then);
+            PollUntil(condition, then);
         }
     });
 }

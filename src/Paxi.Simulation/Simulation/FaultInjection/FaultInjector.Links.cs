@@ -39,7 +39,7 @@ internal sealed partial class FaultInjector
 
         foreach (var link in links)
         {
-            HoldOf(link).Cuts++;
+            FaultsOf(link).Cuts++;
             link.IsCut = true;
         }
 
@@ -47,12 +47,12 @@ internal sealed partial class FaultInjector
         {
             foreach (var link in links)
             {
-                link.IsCut = --HoldOf(link).Cuts > 0;
+                link.IsCut = --FaultsOf(link).Cuts > 0;
             }
         });
     }
 
-    private void Flake(FlakyEvent fault, ReplicaId replica)
+    private void MakeLinksLossy(FlakyEvent fault, ReplicaId replica)
     {
         Count(fault);
         foreach (var other in _cluster.Started.Where(other => other != replica))
@@ -73,7 +73,7 @@ internal sealed partial class FaultInjector
     /// <summary>Starts or ends a loss fault. If several overlap, the highest loss rate applies.</summary>
     internal void Lose(SimulatedLink link, double loss, bool begins)
     {
-        var losses = HoldOf(link).Losses;
+        var losses = FaultsOf(link).Losses;
         if (begins)
         {
             losses.Add(loss);
@@ -89,17 +89,17 @@ internal sealed partial class FaultInjector
         }
     }
 
-    private LinkHold HoldOf(SimulatedLink link)
+    private LinkFaults FaultsOf(SimulatedLink link)
     {
-        if (!_links.TryGetValue(link, out var hold))
+        if (!_linkFaults.TryGetValue(link, out var faults))
         {
-            _links.Add(link, hold = new LinkHold());
+            _linkFaults.Add(link, faults = new LinkFaults());
         }
 
-        return hold;
+        return faults;
     }
 
-    private sealed class LinkHold
+    private sealed class LinkFaults
     {
         public int Cuts { get; set; }
 

@@ -10,13 +10,13 @@ internal sealed partial class FaultInjector
     /// <summary>
     /// How long a suspended machine receives nothing from its peers, as a multiple of the suspension.
     /// </summary>
-    private const double Silence = 1.5;
+    private const double SilenceFactor = 1.5;
 
     /// <summary>Between two attempts to find a record that may be corrupted.</summary>
     private static readonly TimeSpan s_corruptionRetry = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The replica that most recently lost its disk, and the epoch in which it did.</summary>
-    private (ReplicaId Replica, long Epoch)? _lost;
+    private (ReplicaId Replica, long Epoch)? _lostDisk;
 
     internal void Crash(ReplicaId replica, TimeSpan span, bool tearsLastWrite)
     {
@@ -30,11 +30,11 @@ internal sealed partial class FaultInjector
             };
         node.Crash();
         node.Disk.Options = usual;
-        var hold = _holds[replica];
-        hold.Down++;
+        var faults = _machineFaults[replica];
+        faults.Down++;
         After(span, () =>
         {
-            if (--hold.Down == 0 && !node.IsUp && !_removed.HasExited(replica))
+            if (--faults.Down == 0 && !node.IsUp && !_removed.HasExited(replica))
             {
                 node.Start();
             }
@@ -91,26 +91,27 @@ internal sealed partial class FaultInjector
     /// </summary>
     private void Suspend(ReplicaId replica, TimeSpan span)
     {
-        CutLinks(span * Silence, [replica], [.. _cluster.Started.Where(other => other != replica)], CutDirection.In);
+        CutLinks(
+            span * SilenceFactor, [replica], [.. _cluster.Started.Where(other => other != replica)], CutDirection.In);
         Pause(replica, span, static node => node.Suspend());
     }
 
     private void SlowDown(SlowDiskEvent fault, ReplicaId replica)
     {
         Count(fault);
-        var hold = _holds[replica];
+        var faults = _machineFaults[replica];
         var disk = _cluster.Node(replica).Disk;
-        hold.Slow.Add(fault.Delay);
-        Apply();
+        faults.Slow.Add(fault.Delay);
+        UpdateDelay();
         After(fault.For, () =>
         {
-            hold.Slow.Remove(fault.Delay);
-            Apply();
+            faults.Slow.Remove(fault.Delay);
+            UpdateDelay();
         });
 
-        void Apply()
+        void UpdateDelay()
         {
-            var max = hold.Slow.Count == 0 ? TimeSpan.Zero : hold.Slow.Max();
+            var max = faults.Slow.Count == 0 ? TimeSpan.Zero : faults.Slow.Max();
             var delay = max == TimeSpan.Zero ? _conditions.DiskDelay : DelayDistribution.Exponential(max, max / 2);
             disk.Options = disk.Options with { WriteDelay = delay };
         }
@@ -119,13 +120,13 @@ internal sealed partial class FaultInjector
     private void FailDisk(DiskFailureEvent fault, ReplicaId replica)
     {
         Count(fault);
-        var hold = _holds[replica];
+        var faults = _machineFaults[replica];
         var node = _cluster.Node(replica);
-        hold.Failing++;
+        faults.Failing++;
         node.Disk.IsFailing = true;
         After(fault.For, () =>
         {
-            if (--hold.Failing > 0)
+            if (--faults.Failing > 0)
             {
                 return;
             }
@@ -156,13 +157,13 @@ internal sealed partial class FaultInjector
     private void LoseDisk(LostDiskEvent fault, ReplicaId replica)
     {
         var epoch = _cluster.Epochs.Newest;
-        if (epoch.IsJoint || !epoch.Voters.Contains(replica) || !IsReplaced(epoch) || !CanDoWithout(epoch, replica))
+        if (epoch.IsJoint || !epoch.Voters.Contains(replica) || !HasRejoined(epoch) || !CanDoWithout(epoch, replica))
         {
             return;
         }
 
         Count(fault);
-        _lost = (replica, epoch.Number);
+        _lostDisk = (replica, epoch.Number);
         _removed.WantBack([replica]);
         _cluster.Joining.Remove(replica);
         Crash(replica, fault.For, tearsLastWrite: false);
@@ -170,13 +171,13 @@ internal sealed partial class FaultInjector
         _cluster.Checks.LostDisk(replica);
         if (fault.IsNoticed)
         {
-            Replace(replica);
+            RejoinAfterDiskLoss(replica);
             return;
         }
 
         After(fault.For * 2, () =>
         {
-            if (Replace(replica) && _cluster.Node(replica).IsUp)
+            if (RejoinAfterDiskLoss(replica) && _cluster.Node(replica).IsUp)
             {
                 _cluster.Node(replica).Restart();
             }
@@ -208,16 +209,17 @@ internal sealed partial class FaultInjector
     }
 
     /// <summary>Whether the replica that most recently lost its disk is a voter again.</summary>
-    private bool IsReplaced(Epoch epoch) =>
-        _lost is not { } lost
+    private bool HasRejoined(Epoch epoch) =>
+        _lostDisk is not { } lost
         || (epoch.Number > lost.Epoch && epoch.Voters.Contains(lost.Replica)
             && _cluster.Epochs.Those(epoch.Number).Contains(lost.Replica));
 
     /// <summary>If the replica has lost its disk, makes it join as a new member at its next start.</summary>
     /// <returns>False if it has not lost its disk, or is already set to join.</returns>
-    private bool Replace(ReplicaId replica) => _lost?.Replica == replica && _cluster.Joining.Add(replica);
+    private bool RejoinAfterDiskLoss(ReplicaId replica) =>
+        _lostDisk?.Replica == replica && _cluster.Joining.Add(replica);
 
-    private void Disturb(ClockEvent fault, ReplicaId replica)
+    private void DisturbClock(ClockEvent fault, ReplicaId replica)
     {
         Count(fault);
         var clock = _cluster.Node(replica).Clock;
@@ -227,8 +229,8 @@ internal sealed partial class FaultInjector
         After(fault.For, () => clock.SetDrift(World.NowTicks, 0));
     }
 
-    /// <summary>How many faults hold a replica in each state.</summary>
-    private sealed class Hold
+    /// <summary>The active faults of one machine. A state lasts until the last fault that causes it ends.</summary>
+    private sealed class MachineFaults
     {
         public int Down { get; set; }
 

@@ -3,107 +3,111 @@ using Paxi.Actors.Epochs;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <content>Injects changes of the membership and of the placement rules.</content>
+/// <content>
+/// Acts as an operator who changes the voters or the placement rules while other faults happen. Spares are replicas
+/// that are not among the initial voters. A change that is refused is retried for the duration of its event.
+/// </content>
 internal sealed partial class FaultInjector
 {
     /// <summary>The delay before retrying a change that was refused, or that found no running voter.</summary>
-    private static readonly TimeSpan s_again = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan s_changeRetryDelay = TimeSpan.FromMilliseconds(250);
 
     private void ChangeMembers(MembersEvent fault)
     {
         Count(fault);
-        var zone = _cluster.Replicas.Where(replica => replica.Zone == fault.Replica.Zone).ToArray();
+        var zoneReplicas = _cluster.Replicas.Where(replica => replica.Zone == fault.Replica.Zone).ToArray();
         switch (fault.Change)
         {
             case MembersChange.ZoneJoins:
                 _cluster.StartSpares();
-                Ask([.. _cluster.Spares], [], World.Now + fault.For);
+                RequestChange([.. _cluster.Spares], [], World.Now + fault.For);
                 return;
             case MembersChange.ReplicaIsSwapped:
-                Swap(fault, [_cluster.Spares[0]], [fault.Replica]);
+                SwapVoters(fault, [_cluster.Spares[0]], [fault.Replica]);
                 return;
             case MembersChange.ZoneIsSwapped:
-                Swap(fault, [.. _cluster.Spares], zone);
+                SwapVoters(fault, [.. _cluster.Spares], zoneReplicas);
                 return;
             case MembersChange.ZoneLeaves:
-                Leave(fault, zone);
+                RemoveVoters(fault, zoneReplicas);
                 return;
             case MembersChange.RemoveCrashed:
                 Crash(fault.Replica, fault.For, tearsLastWrite: false);
                 break;
             case MembersChange.Dies:
+                // Here and in the next case, no removal is requested, because the voters must do it automatically.
                 Crash(fault.Replica, fault.For, tearsLastWrite: false);
-                Return(fault, [fault.Replica]);
+                AddBackLater(fault, [fault.Replica]);
                 return;
             case MembersChange.IsCutOff:
                 CutLinks(fault.For, [fault.Replica], [.. _cluster.Started.Where(replica => replica != fault.Replica)],
                     CutDirection.Both);
-                Return(fault, [fault.Replica]);
+                AddBackLater(fault, [fault.Replica]);
                 return;
         }
 
-        Leave(fault, [fault.Replica]);
+        RemoveVoters(fault, [fault.Replica]);
     }
 
-    private void Apply(Placement placement, TimeSpan until)
+    private void RequestPlacement(Placement placement, TimeSpan deadline)
     {
         var voters = _cluster.Epochs.Newest.Voters
             .Where(voter => _cluster.Node(voter) is { IsUp: true, System.IsPaused: false }).ToArray();
-        if (voters.Length == 0 || World.Now > until)
+        if (voters.Length == 0 || World.Now > deadline)
         {
             return;
         }
 
-        _cluster.AskToChange(voters[_members.Next(voters.Length)], placement, answer =>
+        _cluster.AskToChange(voters[_membersRandom.Next(voters.Length)], placement, answer =>
         {
             _cluster.Coverage[answer.Error is null ? "placements applied" : "placements refused or rolled back"]++;
             if (answer.Error is not null)
             {
-                After(s_again, () => Apply(placement, until));
+                After(s_changeRetryDelay, () => RequestPlacement(placement, deadline));
             }
         });
     }
 
-    private void Swap(MembersEvent fault, ReplicaId[] add, ReplicaId[] remove)
+    private void SwapVoters(MembersEvent fault, ReplicaId[] add, ReplicaId[] remove)
     {
         _removed.BeginExits();
         _removed.WantBack(_cluster.Spares);
         _cluster.StartSpares();
-        Ask(add, remove, World.Now + fault.For);
+        RequestChange(add, remove, World.Now + fault.For);
     }
 
-    private void Leave(MembersEvent fault, ReplicaId[] who)
+    private void RemoveVoters(MembersEvent fault, ReplicaId[] replicas)
     {
-        Ask([], who, World.Now + fault.For);
-        Return(fault, who);
+        RequestChange([], replicas, World.Now + fault.For);
+        AddBackLater(fault, replicas);
     }
 
-    private void Return(MembersEvent fault, ReplicaId[] who)
+    private void AddBackLater(MembersEvent fault, ReplicaId[] replicas)
     {
         if (fault.Returns)
         {
-            After(fault.For, () => Ask(who, [], World.Now + fault.For));
+            After(fault.For, () => RequestChange(replicas, [], World.Now + fault.For));
         }
     }
 
     /// <summary>
-    /// Requests the change at a running voter that stays or, in half of a swap's attempts, at one that leaves. If that
-    /// voter crashes before it replies, the request is not retried.
+    /// Requests the change at a running voter that stays. If the change both adds and removes voters, half of the
+    /// attempts ask a voter that leaves instead. If the voter crashes before it replies, the request is not retried.
     /// </summary>
-    private void Ask(ReplicaId[] add, ReplicaId[] remove, TimeSpan until)
+    private void RequestChange(ReplicaId[] add, ReplicaId[] remove, TimeSpan deadline)
     {
         _removed.WantBack(add);
-        var driverLeaves = add.Length > 0 && remove.Length > 0 && _members.Next(2) == 0;
+        var asksLeavingVoter = add.Length > 0 && remove.Length > 0 && _membersRandom.Next(2) == 0;
         var voters = _cluster.Epochs.Newest.Voters
-            .Where(voter => remove.Contains(voter) == driverLeaves)
+            .Where(voter => remove.Contains(voter) == asksLeavingVoter)
             .Where(voter => _cluster.Node(voter) is { IsUp: true, System.IsPaused: false }).ToArray();
         if (voters.Length == 0 || !Corruptor.TryAllowChange(add, remove))
         {
-            Again(add, remove, until);
+            RetryChange(add, remove, deadline);
             return;
         }
 
-        _cluster.AskToChange(voters[_members.Next(voters.Length)], add, remove, answer =>
+        _cluster.AskToChange(voters[_membersRandom.Next(voters.Length)], add, remove, answer =>
         {
             if (answer.Error is null)
             {
@@ -116,16 +120,16 @@ internal sealed partial class FaultInjector
             else
             {
                 _cluster.Coverage["changes of members refused or taken back"]++;
-                Again(add, remove, until);
+                RetryChange(add, remove, deadline);
             }
         });
     }
 
-    private void Again(ReplicaId[] add, ReplicaId[] remove, TimeSpan until) => After(s_again, () =>
+    private void RetryChange(ReplicaId[] add, ReplicaId[] remove, TimeSpan deadline) => After(s_changeRetryDelay, () =>
     {
-        if (World.Now < until)
+        if (World.Now < deadline)
         {
-            Ask(add, remove, until);
+            RequestChange(add, remove, deadline);
         }
     });
 }

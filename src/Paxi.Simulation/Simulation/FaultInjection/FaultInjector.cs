@@ -18,14 +18,14 @@ internal sealed partial class FaultInjector
     private static readonly TimeSpan s_firstElection = TimeSpan.FromSeconds(2);
 
     private readonly SimulatedCluster _cluster;
-    private readonly TimeSpan _since;
+    private readonly TimeSpan _createdAt;
     private readonly Conditions _conditions;
     private readonly List<Trigger> _triggers = [];
-    private readonly SortedDictionary<ReplicaId, Hold> _holds = [];
-    private readonly Dictionary<SimulatedLink, LinkHold> _links = [];
+    private readonly SortedDictionary<ReplicaId, MachineFaults> _machineFaults = [];
+    private readonly Dictionary<SimulatedLink, LinkFaults> _linkFaults = [];
     private readonly Dictionary<int, int> _pauses = [];
     private readonly SeededRandom _random;
-    private readonly SeededRandom _members;
+    private readonly SeededRandom _membersRandom;
     private readonly RemovedReplicas _removed;
 
     /// <param name="cluster">A cluster that has been started.</param>
@@ -34,20 +34,20 @@ internal sealed partial class FaultInjector
     {
         ArgumentNullException.ThrowIfNull(cluster);
         _cluster = cluster;
-        _since = cluster.World.Now;
+        _createdAt = cluster.World.Now;
         _conditions = conditions;
         _random = cluster.World.Random.Fork("leaders");
-        _members = cluster.World.Random.Fork("members");
+        _membersRandom = cluster.World.Random.Fork("members");
         foreach (var node in cluster.Nodes)
         {
-            _holds.Add(node.Id, new Hold());
+            _machineFaults.Add(node.Id, new MachineFaults());
         }
 
         _removed = new RemovedReplicas(cluster, this);
-        cluster.Stepped += Step;
+        cluster.Stepped += OnProtocolStep;
     }
 
-    /// <summary>Whether every fault has ended, for good.</summary>
+    /// <summary>Whether <see cref="HealAll"/> has been called.</summary>
     internal bool IsHealed { get; private set; }
 
     /// <summary>How many faults began, by family.</summary>
@@ -77,7 +77,7 @@ internal sealed partial class FaultInjector
         {
             Corruptor.NeedsAllCopies |= fault is MembersEvent
                 && _cluster.Replicas.Length < FaultPlanGenerator.MinReplicasToLeave;
-            World.ScheduleOnce(fault.At, () => Meet(fault));
+            World.ScheduleOnce(fault.At, () => BeginUnlessHealed(fault));
         }
     }
 
@@ -87,7 +87,8 @@ internal sealed partial class FaultInjector
         switch (fault)
         {
             case CrashEvent crash:
-                WhenDone(crash, crash.Target, crash.After, replica => Crash(replica, crash.For, crash.TearsLastWrite));
+                BeginAtMoment(crash, crash.Target, crash.After, replica =>
+                    Crash(replica, crash.For, crash.TearsLastWrite));
                 break;
             case PowerCutEvent cut:
                 PowerCut(cut);
@@ -96,11 +97,12 @@ internal sealed partial class FaultInjector
                 RestartInTurn(restarts);
                 break;
             case PauseEvent pause:
-                WhenDone(pause, pause.Target, pause.After, replica =>
+                BeginAtMoment(pause, pause.Target, pause.After, replica =>
                     Pause(replica, pause.For, static node => node.Pause()));
                 break;
             case SuspendEvent suspension:
-                WhenDone(suspension, suspension.Target, suspension.After, replica => Suspend(replica, suspension.For));
+                BeginAtMoment(suspension, suspension.Target, suspension.After, replica =>
+                    Suspend(replica, suspension.For));
                 break;
             case PartitionEvent partition:
                 CountAndCutLinks(partition, partition.Side, partition.Others, partition.Direction);
@@ -120,7 +122,7 @@ internal sealed partial class FaultInjector
                 _ = new GapMaker(gaps, _cluster, this, leader);
                 break;
             case FlakyEvent flaky when Resolve(flaky.Target) is { } replica:
-                Flake(flaky, replica);
+                MakeLinksLossy(flaky, replica);
                 break;
             case ClogEvent clog when Resolve(clog.From) is { } from && Resolve(clog.To) is { } to && from != to:
                 Count(clog);
@@ -146,13 +148,13 @@ internal sealed partial class FaultInjector
                 break;
             case PlacementEvent change:
                 Count(change);
-                Apply(change.Placement, World.Now + change.For);
+                RequestPlacement(change.Placement, World.Now + change.For);
                 break;
             case MembersEvent change:
                 ChangeMembers(change);
                 break;
             case ClockEvent clock when Resolve(clock.Target) is { } replica:
-                Disturb(clock, replica);
+                DisturbClock(clock, replica);
                 break;
         }
     }
@@ -178,7 +180,7 @@ internal sealed partial class FaultInjector
             }
 
             if (!_removed.HasExited(node.Id)
-                && (Replace(node.Id) || !node.IsUp || node.Disk.HasFault || Transfers.IsStopping(node)))
+                && (RejoinAfterDiskLoss(node.Id) || !node.IsUp || node.Disk.HasFault || Transfers.IsStopping(node)))
             {
                 node.Restart();
             }
@@ -230,7 +232,7 @@ internal sealed partial class FaultInjector
         return victims;
     }
 
-    private void Meet(FaultEvent fault)
+    private void BeginUnlessHealed(FaultEvent fault)
     {
         if (!IsHealed)
         {
@@ -253,7 +255,7 @@ internal sealed partial class FaultInjector
     private ReplicaId? AnyLeader() => _cluster.LedLogs.Count > 0 ? _cluster.LeaderOf(AnyLog())
         : IsLeaderless ? _cluster.Epochs.Newest.Voters[_random.Next(_cluster.Epochs.Newest.Voters.Length)] : null;
 
-    private bool IsLeaderless => _cluster.LedLogs.Count == 0 && World.Now - _since > s_firstElection;
+    private bool IsLeaderless => _cluster.LedLogs.Count == 0 && World.Now - _createdAt > s_firstElection;
 
     private string AnyLog() =>
         _cluster.LedLogs.Count == 1 ? _cluster.LedLogs[0] : _cluster.LedLogs[_random.Next(_cluster.LedLogs.Count)];
@@ -266,7 +268,10 @@ internal sealed partial class FaultInjector
         }
     });
 
-    private void WhenDone(FaultEvent fault, FaultTarget target, Moment moment, Action<ReplicaId> begin)
+    /// <summary>
+    /// Begins the fault when its target next reaches the given step of the protocol, or never if that takes too long.
+    /// </summary>
+    private void BeginAtMoment(FaultEvent fault, FaultTarget target, Moment moment, Action<ReplicaId> begin)
     {
         var timeout = fault.For > MomentTimeout ? fault.For : MomentTimeout;
         if (moment >= Moment.Held)
@@ -283,8 +288,8 @@ internal sealed partial class FaultInjector
             // Target the leader of one random log at that step. If no log has a leader yet, target the latest one.
             var log = target.Replica is null && _cluster.LedLogs.Count > 0 ? AnyLog() : null;
             _triggers.Add(new Trigger(
-                replica => (target.Replica ?? (log is null ? _cluster.Leader : _cluster.LeaderOf(log))) is { } who
-                    ? who == replica
+                replica => (target.Replica ?? (log is null ? _cluster.Leader : _cluster.LeaderOf(log))) is { } victim
+                    ? victim == replica
                     : IsLeaderless,
                 moment, Begin, World.Now + timeout));
         }
@@ -300,20 +305,20 @@ internal sealed partial class FaultInjector
         }
     }
 
-    private void Step(Moment moment, ReplicaId replica)
+    private void OnProtocolStep(Moment moment, ReplicaId replica)
     {
         for (var index = 0; index < _triggers.Count; index++)
         {
-            var armed = _triggers[index];
-            if (armed.Until < World.Now)
+            var trigger = _triggers[index];
+            if (trigger.Until < World.Now)
             {
                 _triggers.RemoveAt(index--);
             }
-            else if (armed.Moment == moment && armed.Meets(replica))
+            else if (trigger.Moment == moment && trigger.Meets(replica))
             {
                 _triggers.RemoveAt(index);
                 MomentsMet++;
-                armed.Begin(replica);
+                trigger.Begin(replica);
                 return;
             }
         }

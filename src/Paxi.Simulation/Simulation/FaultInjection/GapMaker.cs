@@ -5,94 +5,99 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Injects a <see cref="GapsEvent"/>: drops some of each leader's accepts, then deposes it.</summary>
+/// <summary>
+/// Leaves gaps in the log for the next leader to find (<see cref="GapsEvent"/>). It drops some of each leader's accept
+/// messages, and then crashes that leader or cuts it off.
+/// </summary>
 internal sealed class GapMaker
 {
     /// <summary>
     /// The mean time for which a new leader is undisturbed, so that it decides slots and gets new requests.
     /// </summary>
-    private static readonly TimeSpan s_rest = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan s_meanUndisturbedTime = TimeSpan.FromMilliseconds(20);
 
     private readonly GapsEvent _fault;
     private readonly SimulatedCluster _cluster;
     private readonly FaultInjector _injector;
     private readonly SeededRandom _random;
     private ReplicaId? _leader;
-    private TimeSpan _restedAt;
-    private bool _isFlickering;
-    private ImmutableArray<SimulatedLink> _silent = [];
+    private TimeSpan _undisturbedUntil;
+    private bool _isDroppingAccepts;
+    private ImmutableArray<SimulatedLink> _droppingLinks = [];
 
     /// <param name="leader">The first leader to target.</param>
     public GapMaker(GapsEvent fault, SimulatedCluster cluster, FaultInjector injector, ReplicaId leader)
     {
         (_fault, _cluster, _injector) = (fault, cluster, injector);
         _random = cluster.World.Random.Fork($"gaps at {cluster.World.NowTicks}");
-        Follow(leader);
-        cluster.Stepped += Step;
+        TargetLeader(leader);
+        cluster.Stepped += OnProtocolStep;
         injector.After(fault.For, End);
     }
 
     private SimulatedWorld World => _cluster.World;
 
     /// <summary>Whether there are several logs, so that a new leader need not have deposed this one.</summary>
-    private bool IsOneOfMany => _leader is not null && _cluster.LedLogs.Count > 1;
+    private bool HasSeveralLogs => _leader is not null && _cluster.LedLogs.Count > 1;
 
-    private void Follow(ReplicaId leader)
+    private void TargetLeader(ReplicaId leader)
     {
-        Silence(false);
-        (_leader, _isFlickering, _restedAt) =
-            (leader, false, World.Now + (s_rest * -Math.Log(1.0 - _random.NextDouble())));
+        SetDropping(false);
+        (_leader, _isDroppingAccepts, _undisturbedUntil) =
+            (leader, false, World.Now + (s_meanUndisturbedTime * -Math.Log(1.0 - _random.NextDouble())));
     }
 
-    private void Step(Moment moment, ReplicaId replica)
+    private void OnProtocolStep(Moment moment, ReplicaId replica)
     {
         if (_injector.IsHealed)
         {
-            _cluster.Stepped -= Step;
+            _cluster.Stepped -= OnProtocolStep;
         }
-        else if (moment == Moment.Lead && replica != _leader && !(_isFlickering && IsOneOfMany))
+        else if (moment == Moment.Lead && replica != _leader && !(_isDroppingAccepts && HasSeveralLogs))
         {
-            Follow(replica);
+            TargetLeader(replica);
         }
-        else if (moment == Moment.Vote && replica == _leader && World.Now >= _restedAt)
+        else if (moment == Moment.Vote && replica == _leader && World.Now >= _undisturbedUntil)
         {
-            if (!_isFlickering)
+            if (!_isDroppingAccepts)
             {
-                _isFlickering = true;
-                _injector.After(_fault.Flicker, () => Take(replica));
+                _isDroppingAccepts = true;
+                _injector.After(_fault.Flicker, () => Depose(replica));
             }
 
-            Silence(_random.NextDouble() < _fault.Loss);
+            SetDropping(_random.NextDouble() < _fault.Loss);
         }
     }
 
     /// <summary>Starts or stops dropping the leader's messages to all but the spared replicas.</summary>
-    private void Silence(bool value)
+    private void SetDropping(bool drops)
     {
-        if (value == _silent.IsEmpty)
+        if (drops == _droppingLinks.IsEmpty)
         {
-            foreach (var link in _silent)
+            foreach (var link in _droppingLinks)
             {
                 _injector.Lose(link, 1, begins: false);
             }
 
-            var deaf = _cluster.Started.Where(other => other != _leader && !_fault.Spared.Contains(other));
-            _silent = value ? [.. deaf.Select(other => _cluster.Network.Link(_leader!.Value, other))] : [];
-            foreach (var link in _silent)
+            var receivers = _cluster.Started.Where(other => other != _leader && !_fault.Spared.Contains(other));
+            _droppingLinks = drops
+                ? [.. receivers.Select(other => _cluster.Network.Link(_leader!.Value, other))]
+                : [];
+            foreach (var link in _droppingLinks)
             {
                 _injector.Lose(link, 1, begins: true);
             }
         }
     }
 
-    private void Take(ReplicaId leader)
+    private void Depose(ReplicaId leader)
     {
         if (leader != _leader)
         {
             return;
         }
 
-        Silence(false);
+        SetDropping(false);
         _leader = null;
         if (_fault.Crashes)
         {
@@ -107,8 +112,8 @@ internal sealed class GapMaker
 
     private void End()
     {
-        _cluster.Stepped -= Step;
-        Silence(false);
+        _cluster.Stepped -= OnProtocolStep;
+        SetDropping(false);
         _leader = null;
     }
 }

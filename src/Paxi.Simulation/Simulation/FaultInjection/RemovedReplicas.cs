@@ -10,18 +10,18 @@ namespace Paxi.TestKit.Simulation;
 internal sealed class RemovedReplicas
 {
     /// <summary>A node takes about this long to stop, and answers its peers meanwhile.</summary>
-    private static readonly TimeSpan s_shutdown = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_shutdownTime = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan s_powerCut = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_powerCutTime = TimeSpan.FromSeconds(3);
 
     private readonly SimulatedCluster _cluster;
     private readonly FaultInjector _injector;
 
-    /// <summary>For each replica that has had a vote, the start of its process in which it had one.</summary>
-    private readonly Dictionary<ReplicaId, int> _voted = [];
+    /// <summary>For each replica that has had a vote, its start count at that time.</summary>
+    private readonly Dictionary<ReplicaId, int> _startWithVote = [];
     private readonly HashSet<ReplicaId> _exited = [];
-    private readonly HashSet<ReplicaId> _wanted = [];
-    private bool _exits;
+    private readonly HashSet<ReplicaId> _wantedAsVoters = [];
+    private bool _exitsAreEnabled;
     private bool _cutsPower;
 
     public RemovedReplicas(SimulatedCluster cluster, FaultInjector injector)
@@ -31,7 +31,8 @@ internal sealed class RemovedReplicas
     }
 
     /// <summary>In half of the runs, the voters that stay lose power just when the first one leaves.</summary>
-    public void BeginExits() => (_exits, _cutsPower) = (true, _cluster.World.Random.Fork("exits").Next(2) == 0);
+    public void BeginExits() =>
+        (_exitsAreEnabled, _cutsPower) = (true, _cluster.World.Random.Fork("exits").Next(2) == 0);
 
     /// <summary>Whether nothing may start the replica again.</summary>
     public bool HasExited(ReplicaId replica) => _exited.Contains(replica);
@@ -41,7 +42,7 @@ internal sealed class RemovedReplicas
     {
         foreach (var replica in replicas)
         {
-            _wanted.Add(replica);
+            _wantedAsVoters.Add(replica);
             if (_exited.Remove(replica))
             {
                 _cluster.Node(replica).Restart();
@@ -54,12 +55,13 @@ internal sealed class RemovedReplicas
         var start = _cluster.Node(replica).Starts;
         if ((epoch.IsJoint ? epoch.Before : epoch.Voters).Contains(replica))
         {
-            _voted[replica] = start;
+            _startWithVote[replica] = start;
         }
-        else if (!epoch.IsJoint && _voted.Remove(replica, out var voted) && voted == start && _exits)
+        else if (!epoch.IsJoint && _startWithVote.Remove(replica, out var voted) && voted == start
+            && _exitsAreEnabled)
         {
             _injector.After(TimeSpan.Zero, () => CutPower(epoch));
-            _injector.After(s_shutdown, () => Exit(replica));
+            _injector.After(s_shutdownTime, () => Exit(replica));
         }
     }
 
@@ -67,7 +69,7 @@ internal sealed class RemovedReplicas
     {
         foreach (var voter in _cutsPower ? epoch.Voters : [])
         {
-            _injector.Crash(voter, s_powerCut, tearsLastWrite: false);
+            _injector.Crash(voter, s_powerCutTime, tearsLastWrite: false);
         }
 
         _cutsPower = false;
@@ -76,9 +78,9 @@ internal sealed class RemovedReplicas
     private void Exit(ReplicaId replica)
     {
         _cluster.Coverage["removed replicas exited"]++;
-        if (_wanted.Contains(replica))
+        if (_wantedAsVoters.Contains(replica))
         {
-            _injector.Crash(replica, s_shutdown, tearsLastWrite: false);
+            _injector.Crash(replica, s_shutdownTime, tearsLastWrite: false);
         }
         else
         {

@@ -6,8 +6,9 @@ using Paxi.Actors.Store;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Holds an acquired lock. It stands in for the client's renewal thread, which cannot run in virtual time; the
-/// commands, the meaning of their results and the validity of a renewal are the client's.
+/// Renews and releases an acquired lock in a simulation. It replaces the client's renewal thread, which cannot run in
+/// virtual time, but uses the client's code to build the commands, interpret their results and compute how long a
+/// renewal is valid.
 /// </summary>
 internal sealed class LockHolder
 {

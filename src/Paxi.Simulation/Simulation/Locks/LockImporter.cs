@@ -5,9 +5,10 @@ using Paxi.Actors.Store;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Imports outdated records with the logic of <c>paxi import</c>. One is of the lock for which the other users contend.
-/// That lock is never idle, so the importer also has its own, which it leaves for a sweep to erase. After the import,
-/// the former holder of that lock tries to write.
+/// Tests that importing outdated lock records, with the logic of <c>paxi import</c>, does not break the locks. One
+/// record is that of the lock for which the other users contend. That lock is never idle, so the importer also has its
+/// own, which it leaves unused until a sweep erases its key. After the import, the former holder of that lock tries to
+/// write.
 /// </summary>
 internal sealed class LockImporter(LockScene scene, LockProcess process, SeededRandom random, int number, LockBug? bug)
     : IRunClient

@@ -51,9 +51,9 @@ internal sealed class LockProcess(
     public void Run(IEnumerable<LockStep> steps, Action<bool> ended, Func<bool>? isInterrupted = null)
     {
         var iterator = steps.GetEnumerator();
-        Next();
+        RunNextStep();
 
-        void GoOn()
+        void ContinueUnlessInterrupted()
         {
             if (isInterrupted?.Invoke() == true)
             {
@@ -61,11 +61,11 @@ internal sealed class LockProcess(
             }
             else
             {
-                Next();
+                RunNextStep();
             }
         }
 
-        void Next()
+        void RunNextStep()
         {
             if (!iterator.MoveNext())
             {
@@ -77,14 +77,14 @@ internal sealed class LockProcess(
             if (step.Posted is { } posted)
             {
                 Send(step.Commands[0], reply => (reply.Outcome == Outcome.Done ? posted : null)?.Invoke());
-                Next();
+                RunNextStep();
                 return;
             }
 
             var missing = step.Commands.Count;
             if (missing == 0)
             {
-                After(step.Pause, GoOn);
+                After(step.Pause, ContinueUnlessInterrupted);
             }
 
             foreach (var (index, command) in step.Commands.Index())
@@ -94,7 +94,7 @@ internal sealed class LockProcess(
                     step.Replies[index] = reply;
                     if (--missing == 0)
                     {
-                        GoOn();
+                        ContinueUnlessInterrupted();
                     }
                 });
             }

@@ -13,7 +13,7 @@ internal sealed record LockScene(KeyLockCheck Check, Coverage Coverage, TimeSpan
 /// </summary>
 internal sealed class LockUser(LockScene scene, LockProcess process, SeededRandom random, int number) : IRunClient
 {
-    private readonly Dictionary<string, LockSighting?> _seen = [];
+    private readonly Dictionary<string, LockSighting?> _sightings = [];
 
     public bool IsDone { get; private set; }
 
@@ -21,16 +21,16 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
 
     public int LargestValues => 0;
 
-    public void Rest() => process.After(Happens(30) ? TimeSpan.Zero : Part(0.5), Begin);
+    public void Rest() => process.After(Happens(30) ? TimeSpan.Zero : RandomDuration(0.5), BeginRound);
 
     private bool Happens(int percent) => random.Next(100) < percent;
 
     /// <summary>A random duration of up to this multiple of the time to live.</summary>
-    private TimeSpan Part(double max) => scene.TimeToLive * (max * random.NextDouble());
+    private TimeSpan RandomDuration(double max) => scene.TimeToLive * (max * random.NextDouble());
 
     private void Count(string what, bool happened = true) => scene.Coverage[what] += happened ? 1 : 0;
 
-    private void Begin()
+    private void BeginRound()
     {
         IsDone = !scene.MayBegin();
         if (IsDone)
@@ -39,7 +39,7 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
         }
 
         var name = Happens(75) ? "lock0" : "lock1";
-        var view = new LockView(new KeyLock(name), process.Clock, _seen.GetValueOrDefault(name));
+        var view = new LockView(new KeyLock(name), process.Clock, _sightings.GetValueOrDefault(name));
         if (Happens(20))
         {
             ReadLeader(view);
@@ -65,16 +65,17 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
     {
         var wait = Happens(70) ? LockWait.UntilAcquired : Happens(50) ? LockWait.Never : LockWait.NeverIgnoringClaims;
         var acquisition = new LockAcquisition(view, random.NextInt64(), scene.TimeToLive, default, wait);
-        var stopsAt = Happens(15) ? process.Clock.Now + Part(0.5).Ticks : long.MaxValue;
+        var stopsAt = Happens(15) ? process.Clock.Now + RandomDuration(0.5).Ticks : long.MaxValue;
         var wasHeld = false;
         process.Run(acquisition.Steps(), isComplete =>
         {
-            _seen[view.Keys.Name] = view.Sighting;
+            _sightings[view.Keys.Name] = view.Sighting;
             if (acquisition.Tenure is { } tenure)
             {
                 Count("locks taken");
                 Count("locks taken from dead holders", wasHeld);
-                Hold(new LockHolder(process, scene.Check, number, tenure, acquisition.RenewedAt), random.Next(4));
+                WriteAndRenew(
+                    new LockHolder(process, scene.Check, number, tenure, acquisition.RenewedAt), random.Next(4));
             }
             else if (isComplete || Happens(75))
             {
@@ -82,7 +83,7 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
             }
             else
             {
-                Die();
+                Crash();
             }
         }, () =>
         {
@@ -91,22 +92,22 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
         });
     }
 
-    private void Hold(LockHolder holder, int rounds)
+    private void WriteAndRenew(LockHolder holder, int rounds)
     {
         if (rounds == 0 || !holder.IsValid)
         {
-            End(holder);
+            ReleaseCrashOrStall(holder);
             return;
         }
 
         holder.Write(isWritten =>
         {
             Count("guarded writes", isWritten == true);
-            process.After(Part(0.2), () => holder.Renew(_ => Hold(holder, rounds - 1)));
+            process.After(RandomDuration(0.2), () => holder.Renew(_ => WriteAndRenew(holder, rounds - 1)));
         });
     }
 
-    private void End(LockHolder holder)
+    private void ReleaseCrashOrStall(LockHolder holder)
     {
         if (Happens(75))
         {
@@ -114,11 +115,11 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
         }
         else if (Happens(30))
         {
-            Die();
+            Crash();
         }
         else
         {
-            process.After(scene.TimeToLive + Part(1), () => holder.Write(isWritten =>
+            process.After(scene.TimeToLive + RandomDuration(1), () => holder.Write(isWritten =>
             {
                 Count("writes fenced off", isWritten == false);
                 holder.Renew(_ => holder.Release(_ => Rest()));
@@ -127,9 +128,9 @@ internal sealed class LockUser(LockScene scene, LockProcess process, SeededRando
     }
 
     /// <summary>Simulates a crash: the user continues as a new process with an empty cache.</summary>
-    private void Die()
+    private void Crash()
     {
-        _seen.Clear();
+        _sightings.Clear();
         Rest();
     }
 }

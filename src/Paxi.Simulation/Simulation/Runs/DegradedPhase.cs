@@ -21,7 +21,7 @@ internal sealed class DegradedPhase(RunContext run, Degradation fault)
     private readonly SeededRandom _random = new SeededRandom(run.Options.Seed).Fork("degraded phase");
 
     /// <summary>The clients for which the bounds hold.</summary>
-    private readonly List<TimedClient> _checked = [];
+    private readonly List<TimedClient> _boundedClients = [];
     private ImmutableArray<ReplicaId> _affected = [];
     private bool _isLoaded = true;
 
@@ -46,27 +46,27 @@ internal sealed class DegradedPhase(RunContext run, Degradation fault)
         }
 
         _affected = DegradationInjector.Affected(_cluster, fault);
-        _checked.AddRange(_cluster.Replicas.Except(_affected).Select(replica => StartClient(replica)));
-        _checked.Add(StartClient(null));
-        Pass(_bounds.ElectionTimeout);
+        _boundedClients.AddRange(_cluster.Replicas.Except(_affected).Select(replica => StartClient(replica)));
+        _boundedClients.Add(StartClient(null));
+        RunFor(_bounds.ElectionTimeout);
 
         DegradationInjector.Begin(_cluster, fault, _affected, _bounds.Sync, _random.Fork("links"));
         run.Injector.Begun[FaultPlan.Degraded] = 1;
         _cluster.Coverage[$"degraded: {fault.Kind.ToString().ToLowerInvariant()}"]++;
         var others = _affected.Select(replica => StartClient(replica)).ToList();
-        Pass(8 * _bounds.ElectionTimeout);
+        RunFor(8 * _bounds.ElectionTimeout);
 
         _isLoaded = false;
-        Watch(() => _checked.TrueForAll(client => client.Since is null || IsCutOff(client)));
-        others.AddRange(_checked.Where(static client => client.Since is not null));
+        RunUntil(() => _boundedClients.TrueForAll(client => client.Since is null || IsCutOff(client)));
+        others.AddRange(_boundedClients.Where(static client => client.Since is not null));
         others.ForEach(static client => client.Stop());
         if (_cluster.Protocol.Promises.ServesWithQuorum)
         {
-            Pass(_bounds.Settling);
+            RunFor(_bounds.Settling);
             CheckSteadyWrites();
         }
 
-        _checked.ForEach(static client => client.Stop());
+        _boundedClients.ForEach(static client => client.Stop());
         return !run.IsOver;
     }
 
@@ -79,11 +79,11 @@ internal sealed class DegradedPhase(RunContext run, Degradation fault)
             known, settings => settings with { Timeout = bound, RetryInterval = _bounds.RetryInterval },
             replica?.Zone ?? 1);
         var client = new TimedClient(run, actor, replica, bound);
-        Continue(client);
+        ScheduleOperation(client);
         return client;
     }
 
-    private void Continue(TimedClient client) => run.World.ScheduleOnce(Pause(), () =>
+    private void ScheduleOperation(TimedClient client) => run.World.ScheduleOnce(RandomPause(), () =>
     {
         if (!_isLoaded)
         {
@@ -93,11 +93,11 @@ internal sealed class DegradedPhase(RunContext run, Degradation fault)
         var modes = _cluster.Protocol.Promises.ReadModes;
         if (_random.Next(2) == 0)
         {
-            client.Write(Key(), () => Continue(client));
+            client.Write(RandomKey(), () => ScheduleOperation(client));
         }
         else
         {
-            client.Read(Key(), modes[_random.Next(modes.Count)], () => Continue(client));
+            client.Read(RandomKey(), modes[_random.Next(modes.Count)], () => ScheduleOperation(client));
         }
     });
 
@@ -108,8 +108,8 @@ internal sealed class DegradedPhase(RunContext run, Degradation fault)
         var needsAffected = WritesMayNeedAffected();
         while (durations.Count < SteadyWrites && !run.IsOver)
         {
-            Pass(Pause());
-            var clients = _checked.FindAll(HasSteadyBound);
+            RunFor(RandomPause());
+            var clients = _boundedClients.FindAll(HasSteadyBound);
             if (clients.Count == 0)
             {
                 _cluster.Coverage["degraded runs without a steady bound"]++;
@@ -118,8 +118,8 @@ internal sealed class DegradedPhase(RunContext run, Degradation fault)
 
             var client = clients[_random.Next(clients.Count)];
             var start = run.World.Now;
-            client.Write(Key(), () => durations.Add(run.World.Now - start));
-            Watch(() => client.Since is null || IsCutOff(client));
+            client.Write(RandomKey(), () => durations.Add(run.World.Now - start));
+            RunUntil(() => client.Since is null || IsCutOff(client));
             needsAffected |= WritesMayNeedAffected();
             if (client.Since is not null)
             {
@@ -179,20 +179,20 @@ internal sealed class DegradedPhase(RunContext run, Degradation fault)
     private bool AreLinked(ReplicaId one, ReplicaId other) =>
         one == other || !(_cluster.Network.Link(one, other).IsCut || _cluster.Network.Link(other, one).IsCut);
 
-    private void Pass(TimeSpan span)
+    private void RunFor(TimeSpan span)
     {
         var end = run.World.Now + span;
         run.World.ScheduleOnce(span, static () => { });
-        Watch(() => run.World.Now >= end);
+        RunUntil(() => run.World.Now >= end);
     }
 
     /// <summary>Runs until the goal is reached, and checks the failover bound meanwhile.</summary>
-    private void Watch(Func<bool> goal)
+    private void RunUntil(Func<bool> goal)
     {
         while (!run.IsOver && !goal())
         {
             run.Advance(goal, _bounds.ElectionTimeout / 4);
-            foreach (var client in _checked)
+            foreach (var client in _boundedClients)
             {
                 if (IsCutOff(client))
                 {
@@ -220,9 +220,9 @@ internal sealed class DegradedPhase(RunContext run, Degradation fault)
             + $"cut: {string.Join(' ', cut.DefaultIfEmpty("none"))})");
     }
 
-    private TimeSpan Pause() => _bounds.ElectionTimeout * _random.NextDouble();
+    private TimeSpan RandomPause() => _bounds.ElectionTimeout * _random.NextDouble();
 
-    private string Key() => string.Create(CultureInfo.InvariantCulture, $"degraded{_random.Next(Keys)}");
+    private string RandomKey() => string.Create(CultureInfo.InvariantCulture, $"degraded{_random.Next(Keys)}");
 
     private static string Text(TimeSpan span) =>
         string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:0.#} ms");

@@ -11,10 +11,10 @@ namespace Paxi.TestKit.Simulation;
 internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWatchRun watches)
 {
     /// <summary>Shorter than the time after which a replica that is cut off redirects its watchers.</summary>
-    private static readonly TimeSpan s_partition = TimeSpan.FromMilliseconds(800);
+    private static readonly TimeSpan s_partitionTime = TimeSpan.FromMilliseconds(800);
 
     /// <summary>It allows for the longest links of a run, and is well below the period of table comparisons.</summary>
-    private static readonly TimeSpan s_freshness = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_catchUpDeadline = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_trafficPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan s_catchUpDelay = TimeSpan.FromMilliseconds(200);
 
@@ -26,7 +26,7 @@ internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWat
         foreach (var probe in Enum.GetValues<KeyWatchRun.Probe>())
         {
             watches.Ask(client, probe);
-            if (!Arrive(run.Options.LivenessBound, ""))
+            if (!AwaitEvents(run.Options.LivenessBound, ""))
             {
                 return;
             }
@@ -49,13 +49,14 @@ internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWat
         }
 
         _hasTraffic = true;
-        Write(probes.Add(others));
+        WriteTraffic(probes.Add(others));
         SetCut(true);
         watches.Ask(probes.Add(others), KeyWatchRun.Probe.Put);
-        run.RunFor(s_partition);
+        run.RunFor(s_partitionTime);
         SetCut(false);
         var areFresh = run.Reach(() => watches.IsAnswered, static () => "the watched keys cannot be written")
-            && Arrive(s_freshness, $"{s_freshness.TotalSeconds:0} s after a partition of {replica}, under traffic, ");
+            && AwaitEvents(s_catchUpDeadline,
+                $"{s_catchUpDeadline.TotalSeconds:0} s after a partition of {replica}, under traffic, ");
         _hasTraffic = false;
         run.Cluster.Coverage["watches of keys after a partition"]++;
         return areFresh;
@@ -80,7 +81,7 @@ internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWat
         {
             run.RunFor(RunContext.CatchUpTime);
             watches.Ask(probes.Add(run.Healthy), KeyWatchRun.Probe.Delete);
-            Arrive(run.Options.LivenessBound, $"after a restart of {replica}, ");
+            AwaitEvents(run.Options.LivenessBound, $"after a restart of {replica}, ");
             run.Cluster.Coverage["watches of keys after a restart"]++;
         }
     }
@@ -88,17 +89,18 @@ internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWat
     private List<ReplicaId> OthersThan(ReplicaId replica) =>
         [.. run.Known.Where(other => other != replica && run.Cluster.Node(other).IsUp)];
 
-    private void Write(SimulatedClient client)
+    private void WriteTraffic(SimulatedClient client)
     {
         if (_hasTraffic)
         {
             client.SendOutsideHistory(
-                new Set("traffic", "x"u8.ToArray()), _ => run.World.ScheduleOnce(s_trafficPause, () => Write(client)));
+                new Set("traffic", "x"u8.ToArray()),
+                _ => run.World.ScheduleOnce(s_trafficPause, () => WriteTraffic(client)));
         }
     }
 
     /// <summary>Waits until every watcher has what <see cref="KeyWatchRun.Ask"/> has found or written.</summary>
-    private bool Arrive(TimeSpan within, string occasion)
+    private bool AwaitEvents(TimeSpan within, string occasion)
     {
         run.Advance(() => watches.Lack() is null, within);
         if (!run.IsOver && watches.Lack() is { } lack)

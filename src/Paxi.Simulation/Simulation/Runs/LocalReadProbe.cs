@@ -5,7 +5,8 @@ using Paxi.Actors.Commands;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// If objects move between logs, the replicas' final states cannot be compared, so their answers are compared.
+/// Checks that the replicas converge, in protocols that move objects between logs. Their final states cannot be
+/// compared there, so it compares their answers to local reads.
 /// </summary>
 internal sealed class LocalReadProbe(RunContext run, ProbeClients probes)
 {
@@ -19,15 +20,15 @@ internal sealed class LocalReadProbe(RunContext run, ProbeClients probes)
         }
 
         var clients = run.Healthy.Select(replica => (replica, probes.Add([replica]))).ToArray();
-        var open = new SortedDictionary<int, string>();
+        var disagreements = new SortedDictionary<int, string>();
         for (var key = 0; key < run.Workload.Keys; key++)
         {
-            open[key] = "not all answer";
+            disagreements[key] = "not all answer";
             Compare(key);
         }
 
-        return run.Reach(() => open.Count == 0, () =>
-            $"the copies of k{open.First().Key} differ: {open.First().Value}");
+        return run.Reach(() => disagreements.Count == 0, () =>
+            $"the copies of k{disagreements.First().Key} differ: {disagreements.First().Value}");
 
         void Compare(int key)
         {
@@ -50,11 +51,12 @@ internal sealed class LocalReadProbe(RunContext run, ProbeClients probes)
         {
             if (answers.TrueForAll(answer => answer.Value is not null && answer.Value == answers[0].Value))
             {
-                open.Remove(key);
+                disagreements.Remove(key);
                 return;
             }
 
-            open[key] = string.Join(" against ", answers.GroupBy(answer => answer.Value, answer => answer.Replica)
+            disagreements[key] = string.Join(" against ", answers
+                .GroupBy(answer => answer.Value, answer => answer.Replica)
                 .Select(side => string.Join(' ', side)));
             run.World.ScheduleOnce(ProbeClients.RetryInterval, () => Compare(key));
         }

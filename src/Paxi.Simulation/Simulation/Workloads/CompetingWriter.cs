@@ -8,8 +8,8 @@ namespace Paxi.TestKit.Simulation;
 
 /// <summary>
 /// A sequential client whose transactions compete with those of others. It runs etcd's compare-and-swap loop on two
-/// shared keys, or writes its own key while a shared guard is present. The guard comes and goes, so a comparison that
-/// has failed may hold for a delayed copy.
+/// shared keys, or writes its own key while a shared guard is present. The guard is set and deleted at random, so a
+/// comparison that has failed may succeed for a delayed duplicate of the command.
 /// </summary>
 internal sealed class CompetingWriter(
     SimulatedCluster cluster, ComparisonCheck check, SimulatedClient client, SeededRandom random, int number)
@@ -19,8 +19,8 @@ internal sealed class CompetingWriter(
     private const string Left = "cas/left", Right = "cas/right", Guard = "cas/guard";
 
     /// <summary>The key sorts before or after the guard, which decides whose sessions record the outcome.</summary>
-    private readonly string _own = $"cas/{(number % 2 == 0 ? "a" : "z")}{number}";
-    private string? _seen;
+    private readonly string _ownKey = $"cas/{(number % 2 == 0 ? "a" : "z")}{number}";
+    private string? _lastSeenValue;
     private int _sent;
 
     public bool IsDone { get; private set; }
@@ -62,13 +62,13 @@ internal sealed class CompetingWriter(
                 break;
             case < 4:
                 var guarded = new Conditional(
-                    [Condition.Present(Guard)], [Read(_own), new Put(_own, bytes)], [Read(_own)]);
+                    [Condition.Present(Guard)], [Read(_ownKey), new Put(_ownKey, bytes)], [Read(_ownKey)]);
                 Send(guarded, value, result => OnGuarded(result, value));
                 break;
             default:
                 var swap = new Conditional(
-                    [Holds(Left, _seen), Holds(Right, _seen)], [new Put(Left, bytes), new Put(Right, bytes)],
-                    [Read(Left), Read(Right)]);
+                    [Holds(Left, _lastSeenValue), Holds(Right, _lastSeenValue)],
+                    [new Put(Left, bytes), new Put(Right, bytes)], [Read(Left), Read(Right)]);
                 Send(swap, value, result => OnSwap(result, value));
                 break;
         }
@@ -95,10 +95,10 @@ internal sealed class CompetingWriter(
     private void OnGuarded(ConditionalResult result, string value)
     {
         var found = ValueOf(result.Results[0]);
-        check.Found(_own, found);
+        check.Found(_ownKey, found);
         if (result.Succeeded)
         {
-            check.Replaced(_own, found, value);
+            check.Replaced(_ownKey, found, value);
         }
     }
 
@@ -106,13 +106,13 @@ internal sealed class CompetingWriter(
     {
         if (result.Succeeded)
         {
-            check.Replaced(Left, _seen, value);
-            _seen = value;
+            check.Replaced(Left, _lastSeenValue, value);
+            _lastSeenValue = value;
             return;
         }
 
-        _seen = ValueOf(result.Results[0]);
-        check.Found(Left, _seen);
-        check.FoundTogether(_seen, ValueOf(result.Results[1]));
+        _lastSeenValue = ValueOf(result.Results[0]);
+        check.Found(Left, _lastSeenValue);
+        check.FoundTogether(_lastSeenValue, ValueOf(result.Results[1]));
     }
 }

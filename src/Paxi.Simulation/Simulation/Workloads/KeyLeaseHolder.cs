@@ -18,10 +18,10 @@ internal sealed class KeyLeaseHolder(
     private SimulatedClient _client = clients[0];
     private string _key = "";
     private long _lease;
-    private int _keys;
+    private int _keyCount;
 
     /// <summary>Until when the key must last.</summary>
-    private TimeSpan _until;
+    private TimeSpan _aliveUntil;
 
     public bool IsDone { get; private set; }
 
@@ -36,7 +36,7 @@ internal sealed class KeyLeaseHolder(
     /// <summary>Puts a new key.</summary>
     public void Start()
     {
-        _key = string.Create(CultureInfo.InvariantCulture, $"ttl{number}.{++_keys}");
+        _key = string.Create(CultureInfo.InvariantCulture, $"ttl{number}.{++_keyCount}");
         _lease = KeyLeases.NewId(MaxTimeToLive / (1 + random.Next(2)), random.NextInt64());
         context.Expiry.Keys.Add(_key);
         var at = Now > context.BeginsAt ? Now + TimeSpan.FromMilliseconds(20) : context.BeginsAt;
@@ -48,49 +48,51 @@ internal sealed class KeyLeaseHolder(
                 return;
             }
 
-            Promise(sentAt);
-            Continue();
+            RecordLifetime(sentAt);
+            RenewOrAbandon();
         });
     }
 
-    private void Continue()
+    private void RenewOrAbandon()
     {
-        var left = random.Next(2) == 0 ? TimeToLive * 0.6 : TimeSpan.FromMilliseconds(random.Next(150));
+        var timeLeft = random.Next(2) == 0 ? TimeToLive * 0.6 : TimeSpan.FromMilliseconds(random.Next(150));
         if (random.Next(4) == 0)
         {
-            Read(Start);
+            ReadBeforeExpiry(Start);
             return;
         }
 
-        Send(_until - left, KeyLeases.Renewal(_key, _lease), (result, sentAt) =>
+        Send(_aliveUntil - timeLeft, KeyLeases.Renewal(_key, _lease), (result, sentAt) =>
         {
             if (result is ConditionalResult { Succeeded: false })
             {
-                Gone();
+                OnKeyGone();
                 return;
             }
 
             if (result is not null)
             {
                 context.Cluster.Coverage["keys renewed"]++;
-                Promise(sentAt);
+                RecordLifetime(sentAt);
             }
 
-            Continue();
+            RenewOrAbandon();
         });
     }
 
-    private void Read(Action next) => Send(
-        _until - TimeSpan.FromMilliseconds(random.Next(300)), new Scan(KeyRange.Of(_key)) { Mode = ReadMode.Log },
-        (result, _) => (result is ScanResult { Count: 0 } ? Gone : next)());
+    private void ReadBeforeExpiry(Action next) => Send(
+        _aliveUntil - TimeSpan.FromMilliseconds(random.Next(300)),
+        new Scan(KeyRange.Of(_key)) { Mode = ReadMode.Log },
+        (result, _) => (result is ScanResult { Count: 0 } ? OnKeyGone : next)());
 
-    private void Gone()
+    private void OnKeyGone()
     {
         context.Expiry.Gone(_key, Now);
         Start();
     }
 
-    private void Promise(TimeSpan sentAt) => context.Expiry.Promise(_key, _until = sentAt + TimeToLive);
+    private void RecordLifetime(TimeSpan sentAt) =>
+        context.Expiry.Promise(_key, _aliveUntil = sentAt + TimeToLive);
 
     /// <param name="answered">Gets the result, or null unless the command is done, and when it was sent.</param>
     private void Send(TimeSpan at, StoreCommand command, Action<StoreResult?, TimeSpan> answered) =>

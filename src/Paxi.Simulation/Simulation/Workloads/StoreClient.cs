@@ -30,9 +30,9 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
     private static readonly string[] s_oddKeys = ["k", "k0/a", "k\uFF5E", "k\U0001F600"];
 
     private readonly Dictionary<string, ReadOnlyMemory<byte>?> _values = [];
-    private IEnumerator<Command>? _work;
+    private IEnumerator<Command>? _commands;
     private TimeSpan? _pause;
-    private int _written;
+    private int _valueCount;
 
     public bool IsDone { get; private set; }
 
@@ -66,8 +66,8 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
             StoreRole.LeaseHolder => new LeaseHolder(context, client, random, number),
             _ => new Contender(context, client, random, number),
         };
-        started._work = started.Commands().GetEnumerator();
-        started.Continue();
+        started._commands = started.Commands().GetEnumerator();
+        started.SendNext();
         return started;
     }
 
@@ -115,21 +115,21 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
     /// <summary>A unique value, made of the client's number and a counter.</summary>
     protected ReadOnlyMemory<byte> Value()
     {
-        var text = string.Create(CultureInfo.InvariantCulture, $"{number}.{++_written}");
+        var text = string.Create(CultureInfo.InvariantCulture, $"{number}.{++_valueCount}");
         var large = context.Workload.LargeValue;
         return Encoding.UTF8.GetBytes(large > 0 && Happens(10) ? text.PadRight(random.Next(large), '-') : text);
     }
 
     /// <summary>A plain command, which works without revisions.</summary>
     protected Command Plain() =>
-        Happens(15) ? new Transact([.. Enumerable.Range(0, 2 + random.Next(3)).Select(_ => Part())])
-            : Part() is var part && part is Get ? part with { Mode = Mode() }
+        Happens(15) ? new Transact([.. Enumerable.Range(0, 2 + random.Next(3)).Select(_ => RandomKeyCommand())])
+            : RandomKeyCommand() is var part && part is Get ? part with { Mode = Mode() }
             : part;
 
     /// <summary>The value that it last read or wrote; null if the key was absent.</summary>
     protected ReadOnlyMemory<byte>? ValueOf(string key) => _values.GetValueOrDefault(key);
 
-    private KeyCommand Part()
+    private KeyCommand RandomKeyCommand()
     {
         var key = Key();
         return random.Next(8) switch
@@ -157,10 +157,10 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
         }
     }
 
-    private void Continue()
+    private void SendNext()
     {
-        _work!.MoveNext();
-        var command = _work.Current;
+        _commands!.MoveNext();
+        var command = _commands.Current;
         var pause = _pause
             ?? (Happens(context.Workload.Bursts)
                 ? TimeSpan.Zero
@@ -171,12 +171,12 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
             IsDone = !context.TryBeginOperation();
             if (!IsDone)
             {
-                client.Send(command, reply => End(command, reply), number);
+                client.Send(command, reply => OnReply(command, reply), number);
             }
         });
     }
 
-    private void End(Command command, Reply reply)
+    private void OnReply(Command command, Reply reply)
     {
         Reply = reply;
         Ends[(int)reply.Outcome]++;
@@ -194,6 +194,6 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
                 break;
         }
 
-        Continue();
+        SendNext();
     }
 }

@@ -10,8 +10,9 @@ using Paxi.TestKit.Checks;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// What the clients of a run do, sampled from its seed. It uses few keys, to cause many conflicts, and every kind of
-/// command that the protocol offers.
+/// The load that the clients of a simulation run generate: the number of operations, their mix and their pace. It is
+/// sampled from the run's seed. It uses few keys, to cause many conflicts, and every kind of command that the protocol
+/// offers.
 /// </summary>
 public sealed record Workload
 {
@@ -35,6 +36,7 @@ public sealed record Workload
 
     public required int Deletes { get; init; }
 
+    /// <summary>The percentage of operations that are compare-and-sets.</summary>
     public required int Swaps { get; init; }
 
     public required int Transactions { get; init; }
@@ -70,7 +72,8 @@ public sealed record Workload
     public int Locality { get; init; }
 
     /// <summary>
-    /// The percentage of operations that read siblings, or write with the context that their client has read last.
+    /// For protocols that keep concurrent versions of a key (siblings, as in Dynamo): the percentage of operations that
+    /// read all siblings, or write with the causal context of their client's last such read.
     /// </summary>
     public int Contexts { get; init; }
 
@@ -80,7 +83,7 @@ public sealed record Workload
     /// <summary>After this time a client treats the outcome as unknown.</summary>
     public required TimeSpan Timeout { get; init; }
 
-    /// <summary>After this time it asks another replica.</summary>
+    /// <summary>After this time without a reply, a client sends its command to another replica.</summary>
     public required TimeSpan Retry { get; init; }
 
     /// <summary>
@@ -91,7 +94,10 @@ public sealed record Workload
     /// <summary>The parameters of <see cref="WorkloadKind.Store"/> if the protocol has a total order.</summary>
     internal StoreMix? Store { get; init; }
 
-    /// <summary>Without a total order, three of four clients send commands <see cref="AsConditionals"/>.</summary>
+    /// <summary>
+    /// Whether three of four clients send each command as the equivalent conditional transaction
+    /// (<see cref="AsConditionals"/>). It applies only to protocols without a total order.
+    /// </summary>
     internal bool SendsConditionals { get; init; }
 
     /// <summary>
@@ -103,12 +109,13 @@ public sealed record Workload
     /// <summary>A copy whose values are large enough to saturate a link at times.</summary>
     internal Workload OverLimitedLinks() => this with { LargeValue = 30_000 };
 
-    /// <summary>A copy in which many keys stay deleted for long enough to be swept, and are then used again.</summary>
+    /// <summary>A copy in which many keys stay deleted until a sweep erases them, and are then used again.</summary>
     internal Workload WithDeadKeys() => this with { Keys = 20 + (2 * Keys), Reads = 25, Deletes = 35 };
 
     /// <summary>
-    /// A copy in which clients at different replicas take keys from each other. With fewer keys, the replicas would be
-    /// backing off most of the time, and would not steal from an owner that is cut off.
+    /// A copy that tests reads under an owner's lease: clients at different replicas make those replicas steal keys
+    /// from each other. With fewer keys, the replicas would be backing off most of the time, and would not steal from
+    /// an owner that is cut off.
     /// </summary>
     internal Workload WithLeasedReads() => this with
     {
@@ -139,13 +146,16 @@ public sealed record Workload
         _ => this,
     };
 
-    private Workload Fewer(int times) =>
-        this with { Operations = Math.Max(1, Operations / times), Think = Think * times };
+    /// <summary>A copy with fewer operations and longer pauses, so that it lasts as long.</summary>
+    private Workload Fewer(int divisor) =>
+        this with { Operations = Math.Max(1, Operations / divisor), Think = Think * divisor };
 
     internal static Workload Sample(
         SeededRandom random, int operations, int clients, ProtocolPromises promises, int zones = 1)
     {
         T Pick<T>(params T[] values) => values[random.Next(values.Length)];
+
+        // Without bursts, the operations are spread over 30 to 90 % of the period in which faults begin.
         var span = FaultPlan.Horizon * (0.3 + (random.NextDouble() * 0.6));
         var modes = promises.ReadModes.Where(_ => random.Next(3) > 0).ToImmutableArray();
         return new Workload
@@ -191,11 +201,11 @@ public sealed record Workload
         + $"{(LargestEvery > 0 ? $", one value of {LargestEvery} up to 1 MiB" : "")}");
 }
 
-/// <summary>One sequential client of a run.</summary>
+/// <summary>A client that sends the random commands of a <see cref="Workload"/>, one at a time.</summary>
 internal sealed class WorkloadClient : IRunClient
 {
     /// <summary>Operations that follow without a pause once an election has woken the client.</summary>
-    private const int AwakeFor = 6;
+    private const int OperationsAfterElection = 6;
 
     /// <summary>
     /// A client is woken at most once in this time. Otherwise the first of many elections would use up all of its
@@ -208,14 +218,14 @@ internal sealed class WorkloadClient : IRunClient
     private readonly SimulatedClient _client;
     private readonly SeededRandom _random;
     private readonly Func<bool> _tryBegin;
-    private readonly long _number;
+    private readonly long _clientNumber;
     private readonly int _zone;
-    private readonly Dictionary<string, ReadOnlyMemory<byte>?> _known = [];
+    private readonly Dictionary<string, ReadOnlyMemory<byte>?> _lastSeenValues = [];
     private readonly Dictionary<string, string> _contexts = [];
-    private int _written;
+    private int _valueCount;
     private bool _isIdle;
-    private int _pauses;
-    private int _awake;
+    private int _latestTimer;
+    private int _operationsWithoutPause;
     private TimeSpan _nextWakeAt;
 
     /// <param name="tryBegin">Takes one operation from the budget; false if none is left.</param>
@@ -224,13 +234,13 @@ internal sealed class WorkloadClient : IRunClient
         long number, Func<bool> tryBegin, int zone = 1)
     {
         _zone = zone;
-        (_workload, _cluster, _client, _random, _number, _tryBegin) =
+        (_workload, _cluster, _client, _random, _clientNumber, _tryBegin) =
             (workload, cluster, client, random, number, tryBegin);
-        _cluster.Elected += Wake;
-        ScheduleNext(Pause(_workload.Think));
+        _cluster.Elected += OnElection;
+        ScheduleNext(SamplePause(_workload.Think));
     }
 
-    /// <summary>Sees each completed operation.</summary>
+    /// <summary>Called with each command and its reply.</summary>
     public Action<Command, Reply>? Ended { get; init; }
 
     public bool IsDone { get; private set; }
@@ -239,12 +249,12 @@ internal sealed class WorkloadClient : IRunClient
 
     public int LargestValues { get; private set; }
 
-    private void Wake()
+    private void OnElection()
     {
         var now = _cluster.World.Now;
         if (!IsDone && now >= _nextWakeAt && _random.Next(100) < _workload.Wakes)
         {
-            (_awake, _nextWakeAt) = (AwakeFor, now + s_wakeInterval);
+            (_operationsWithoutPause, _nextWakeAt) = (OperationsAfterElection, now + s_wakeInterval);
             if (_isIdle)
             {
                 ScheduleNext(TimeSpan.Zero);
@@ -259,17 +269,17 @@ internal sealed class WorkloadClient : IRunClient
     private void ScheduleNext(TimeSpan pause)
     {
         _isIdle = true;
-        var number = ++_pauses;
+        var timer = ++_latestTimer;
         _cluster.World.ScheduleOnce(pause, () =>
         {
-            if (number == _pauses)
+            if (timer == _latestTimer)
             {
-                Begin();
+                BeginOperation();
             }
         });
     }
 
-    private void Begin()
+    private void BeginOperation()
     {
         _isIdle = false;
         if (!_tryBegin())
@@ -278,18 +288,20 @@ internal sealed class WorkloadClient : IRunClient
             return;
         }
 
-        var command = _workload.Contexts > 0 && _random.Next(100) < _workload.Contexts ? WithContext(Next()) : Next();
-        var conditional = _workload.SendsConditionals && _number % 4 != 0 ? AsConditionals.Of(command) : null;
-        _client.Send(command, conditional, reply => End(command, reply), _number);
+        var command = _workload.Contexts > 0 && _random.Next(100) < _workload.Contexts
+            ? WithContext(NextCommand())
+            : NextCommand();
+        var conditional = _workload.SendsConditionals && _clientNumber % 4 != 0 ? AsConditionals.Of(command) : null;
+        _client.Send(command, conditional, reply => OnReply(command, reply), _clientNumber);
     }
 
-    private void End(Command command, Reply reply)
+    private void OnReply(Command command, Reply reply)
     {
         Ends[(int)reply.Outcome]++;
         Ended?.Invoke(command, reply);
         if (reply.Outcome == Outcome.Done && command is KeyCommand single)
         {
-            _known[single.Key] = command switch
+            _lastSeenValues[single.Key] = command switch
             {
                 Set set => set.Value,
                 CompareAndSet swap when reply.Swapped => swap.Value,
@@ -303,42 +315,42 @@ internal sealed class WorkloadClient : IRunClient
             _contexts[read.Key] = siblings.Context;
         }
 
-        var skipsPause = _random.Next(100) < _workload.Bursts || _awake > 0;
-        _awake = Math.Max(0, _awake - 1);
-        ScheduleNext(skipsPause ? TimeSpan.Zero : Pause(_workload.Think));
+        var skipsPause = _random.Next(100) < _workload.Bursts || _operationsWithoutPause > 0;
+        _operationsWithoutPause = Math.Max(0, _operationsWithoutPause - 1);
+        ScheduleNext(skipsPause ? TimeSpan.Zero : SamplePause(_workload.Think));
     }
 
-    private TimeSpan Pause(TimeSpan mean) => mean * -Math.Log(1.0 - _random.NextDouble());
+    private TimeSpan SamplePause(TimeSpan mean) => mean * -Math.Log(1.0 - _random.NextDouble());
 
-    private Command Next()
+    private Command NextCommand()
     {
-        if (_workload.CustomCommands is { } own)
+        if (_workload.CustomCommands is { } generate)
         {
-            return own(_random) with { Mode = _workload.ReadModes[_random.Next(_workload.ReadModes.Length)] };
+            return generate(_random) with { Mode = _workload.ReadModes[_random.Next(_workload.ReadModes.Length)] };
         }
 
         var kind = _random.Next(100);
         if ((kind -= _workload.Reads) < 0)
         {
-            return new Get(Key()) { Mode = _workload.ReadModes[_random.Next(_workload.ReadModes.Length)] };
+            return new Get(NextKey()) { Mode = _workload.ReadModes[_random.Next(_workload.ReadModes.Length)] };
         }
 
         if ((kind -= _workload.Transactions) < 0)
         {
             KeyCommand[] parts =
-                [.. Enumerable.Range(0, 2 + _random.Next(_workload.MostParts - 1)).Select(_ => NextPart())];
+                [.. Enumerable.Range(0, 2 + _random.Next(_workload.MostParts - 1)).Select(_ => NextTransactionPart())];
 
-            // With more than one of the largest values the client might refuse it.
+            // The client might refuse a transaction with more than one of the largest values, so that one only reads.
             var isTooLarge = parts.Sum(BytesOf) > KeyValueStore.MaxValueBytes * 3 / 2;
             return new Transact([.. parts.Select(part => isTooLarge ? new Get(part.Key) : part)]);
         }
 
         if ((kind -= _workload.Deletes) < 0)
         {
-            return new Delete(Key());
+            return new Delete(NextKey());
         }
 
-        return (kind - _workload.Swaps) < 0 ? Swap() : new Set(Key(), Value());
+        return (kind - _workload.Swaps) < 0 ? NextCompareAndSet() : new Set(NextKey(), NextValue());
     }
 
     private static int BytesOf(KeyCommand part) => part switch
@@ -356,22 +368,22 @@ internal sealed class WorkloadClient : IRunClient
         _ => command,
     };
 
-    private KeyCommand NextPart() => _random.Next(5) switch
+    private KeyCommand NextTransactionPart() => _random.Next(5) switch
     {
-        0 or 1 => new Get(Key()),
-        2 => Swap(),
-        3 when _workload.Deletes > 0 => new Delete(Key()),
-        _ => new Set(Key(), Value()),
+        0 or 1 => new Get(NextKey()),
+        2 => NextCompareAndSet(),
+        3 when _workload.Deletes > 0 => new Delete(NextKey()),
+        _ => new Set(NextKey(), NextValue()),
     };
 
-    /// <summary>Expects what it saw last, so that it often succeeds.</summary>
-    private CompareAndSet Swap()
+    /// <summary>Expects the value that this client saw last, so that the command often succeeds.</summary>
+    private CompareAndSet NextCompareAndSet()
     {
-        var key = Key();
-        return new CompareAndSet(key, _known.GetValueOrDefault(key), Value());
+        var key = NextKey();
+        return new CompareAndSet(key, _lastSeenValues.GetValueOrDefault(key), NextValue());
     }
 
-    private string Key()
+    private string NextKey()
     {
         var key = _random.Next(_workload.Keys);
         if (_workload.Locality > 0 && _random.Next(100) < _workload.Locality)
@@ -387,9 +399,9 @@ internal sealed class WorkloadClient : IRunClient
     }
 
     /// <summary>A unique value, made of the client's number and a counter.</summary>
-    private ReadOnlyMemory<byte> Value()
+    private ReadOnlyMemory<byte> NextValue()
     {
-        var text = string.Create(CultureInfo.InvariantCulture, $"{_number}.{++_written}");
+        var text = string.Create(CultureInfo.InvariantCulture, $"{_clientNumber}.{++_valueCount}");
         if (_workload.LargestEvery > 0 && _random.Next(_workload.LargestEvery) == 0)
         {
             LargestValues++;

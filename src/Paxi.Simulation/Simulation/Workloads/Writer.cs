@@ -13,17 +13,18 @@ internal sealed class Writer(StoreContext context, SimulatedClient client, Seede
     private readonly Dictionary<string, StoreEntry> _seen = [];
 
     protected override IEnumerable<Command> Round() =>
-        Happens(Context.Mix.Compactions) ? [new Compact(Past())] : Random.Next(20) switch
+        Happens(Context.Mix.Compactions) ? [new Compact(PastRevision())] : Random.Next(20) switch
         {
             < 4 => [Plain()],
             < 8 => [RandomPut(Key())],
             8 => [new DeleteRange(Range()) { WantsPrevious = Happens(50) }],
             < 11 => [RandomScan() with { Mode = Mode() }],
-            < 13 => Pages(),
+            < 13 => ScanPages(),
             < 19 => [RandomConditional()],
             _ =>
             [
-                Pick<Command>(new GetStoreStatus(), new ListLeases(), new GetLease(Lease()) { WantsKeys = true }) with
+                Pick<Command>(
+                    new GetStoreStatus(), new ListLeases(), new GetLease(RecentLeaseId()) { WantsKeys = true }) with
                 {
                     Mode = Mode(),
                 },
@@ -31,16 +32,21 @@ internal sealed class Writer(StoreContext context, SimulatedClient client, Seede
         };
 
     /// <summary>A past revision, which may be compacted. Occasionally it is a future one.</summary>
-    private long Past() => Math.Max(1, Revision + 1 - Random.Next(Pick(4, 20, 200)));
+    private long PastRevision() => Math.Max(1, Revision + 1 - Random.Next(Pick(4, 20, 200)));
 
-    private long Lease() =>
+    /// <summary>One of the last leases that were granted, or an arbitrary ID if there is none yet.</summary>
+    private long RecentLeaseId() =>
         Context.Leases.Count == 0 ? 77 : Context.Leases[^(1 + Random.Next(Math.Min(6, Context.Leases.Count)))];
 
     /// <summary>Reads all pages at the revision of the first page.</summary>
-    private IEnumerable<Command> Pages()
+    private IEnumerable<Command> ScanPages()
     {
-        var scan =
-            new Scan(WideRange()) { Limit = 1 + Random.Next(6), Revision = Happens(30) ? Past() : 0, Mode = Mode() };
+        var scan = new Scan(WideRange())
+        {
+            Limit = 1 + Random.Next(6),
+            Revision = Happens(30) ? PastRevision() : 0,
+            Mode = Mode(),
+        };
         for (var pages = 0; pages < MaxPages; pages++)
         {
             yield return scan;
@@ -70,26 +76,26 @@ internal sealed class Writer(StoreContext context, SimulatedClient client, Seede
 
     private Put RandomPut(string key) => Random.Next(12) switch
     {
-        0 => new Put(key, default) { KeepsValue = true, Lease = Happens(50) ? Lease() : 0 },
+        0 => new Put(key, default) { KeepsValue = true, Lease = Happens(50) ? RecentLeaseId() : 0 },
         1 => new Put(key, Value()) { KeepsLease = true },
-        2 or 3 => new Put(key, Value()) { Lease = Lease() },
+        2 or 3 => new Put(key, Value()) { Lease = RecentLeaseId() },
         _ => new Put(key, Value()),
     } with
     { WantsPrevious = Happens(50) };
 
     private Scan RandomScan() => new(WideRange())
     {
-        Revision = Happens(40) ? Past() : 0,
+        Revision = Happens(40) ? PastRevision() : 0,
         Limit = Happens(50) ? Random.Next(5) : 0,
         KeysOnly = Happens(20),
         CountOnly = Happens(10),
         SortBy = Happens(50) ? EntryField.Key
             : Pick(EntryField.Version, EntryField.CreateRevision, EntryField.ModRevision, EntryField.Value),
         Descending = Happens(30),
-        MinModRevision = Happens(10) ? Past() : 0,
-        MaxModRevision = Happens(10) ? Past() : 0,
-        MinCreateRevision = Happens(10) ? Past() : 0,
-        MaxCreateRevision = Happens(10) ? Past() : 0,
+        MinModRevision = Happens(10) ? PastRevision() : 0,
+        MaxModRevision = Happens(10) ? PastRevision() : 0,
+        MinCreateRevision = Happens(10) ? PastRevision() : 0,
+        MaxCreateRevision = Happens(10) ? PastRevision() : 0,
     };
 
     private Conditional RandomConditional() =>
