@@ -11,5 +11,6 @@ public sealed class SampledSettingsTests
         from drawn in protocol.Settings.Sampled
         from value in drawn.Value
         select (protocol.Settings, Line: $"{protocol.Settings.PathOf(drawn.Key)} = {value}"),
-        static one => Assert.Null(Record.Exception(() => one.Settings.Check(ConfigurationFactory.ParseString(one.Line)))));
+        static one =>
+            Assert.Null(Record.Exception(() => one.Settings.Check(ConfigurationFactory.ParseString(one.Line)))));
 }

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace Paxi.TestKit.Tests;
 
-/// <summary>A state machine of one's own in the simulator: a right one passes, and each kind of wrong one is caught.</summary>
+/// <summary>
+/// A state machine of one's own in the simulator: a right one passes, and each kind of wrong one is caught.
+/// </summary>
 [Trait("Category", "medium")]
 public sealed class CustomStateMachineTests
 {
@@ -54,7 +56,8 @@ public sealed class CustomStateMachineTests
     [Fact]
     public void A_broken_invariant_is_named_with_its_command()
     {
-        var options = Options(() => new Bank()) with { Invariant = state => Balance(state, "ann") > 20 ? null : "ann is poor" };
+        var options =
+            Options(() => new Bank()) with { Invariant = state => Balance(state, "ann") > 20 ? null : "ann is poor" };
         var violation = SimulationRun.Run(ProtocolList.Find("paxos"), options).Violation;
         Assert.Equal("invariant", violation?.Check);
         Assert.Matches(@"^after 'transfer ann \w+ \d+': ann is poor$", violation!.Message);
@@ -68,14 +71,16 @@ public sealed class CustomStateMachineTests
     }
 
     [Fact]
-    public void One_whose_snapshot_forgets_is_caught() => Assert.NotEqual(SimulationRun.RolesFail, FirstViolation(() => new Forgetting()).Check);
+    public void One_whose_snapshot_forgets_is_caught() =>
+        Assert.NotEqual(SimulationRun.RolesFail, FirstViolation(() => new Forgetting()).Check);
 
     [Theory]
     [InlineData("wpaxos", "Whole does not implement IObjectStateMachine")]
     [InlineData("abd", "does not guarantee an order")]
     public void A_protocol_that_cannot_take_it_says_so(string algorithm, string reason) => Assert.Contains(
         reason,
-        Assert.Throws<ArgumentException>(() => SimulationRun.Run(ProtocolList.Find(algorithm), Options(() => new Whole()))).Message,
+        Assert.Throws<ArgumentException>(
+            () => SimulationRun.Run(ProtocolList.Find(algorithm), Options(() => new Whole()))).Message,
         StringComparison.Ordinal);
 
     [Fact]
@@ -85,7 +90,8 @@ public sealed class CustomStateMachineTests
     [Fact]
     public void Single_commands_raise_no_alarm()
     {
-        using var cluster = new SimulatedCluster(ProtocolList.Find("paxos"), new ClusterOptions { StateMachine = () => new Bank() });
+        using var cluster =
+            new SimulatedCluster(ProtocolList.Find("paxos"), new ClusterOptions { StateMachine = () => new Bank() });
         cluster.Start();
         var client = cluster.AddClient();
         var transfer = new Invoke("transfer ann bob 60"u8.ToArray(), IsReadOnly: false);
@@ -146,7 +152,8 @@ public sealed class CustomStateMachineTests
     }
 
     private static Violation FirstViolation(Func<IStateMachine> machine) => Enumerable.Range(1, 20)
-        .Select(seed => SimulationRun.Run(ProtocolList.Find("paxos"), Options(machine) with { Seed = (ulong)seed }).Violation)
+        .Select(seed =>
+            SimulationRun.Run(ProtocolList.Find("paxos"), Options(machine) with { Seed = (ulong)seed }).Violation)
         .OfType<Violation>().First();
 
     private static RunOptions Options(Func<IStateMachine> machine) => new()
@@ -174,7 +181,8 @@ public sealed class CustomStateMachineTests
     {
         protected Bank Bank { get; } = new();
 
-        public virtual void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Bank.Execute(command, result);
+        public virtual void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
+            Bank.Execute(command, result);
 
         public bool IsReadOnly(ReadOnlySpan<byte> command) => Bank.IsReadOnly(command);
 
@@ -195,7 +203,8 @@ public sealed class CustomStateMachineTests
         public override void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
             base.Execute(_isTold ? command : default, result);
 
-        public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) => Bank.ListObjects(command, objects);
+        public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
+            Bank.ListObjects(command, objects);
 
         public void WriteObject(ObjectKey key, IBufferWriter<byte> state) => Bank.WriteObject(key, state);
 

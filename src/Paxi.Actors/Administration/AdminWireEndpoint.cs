@@ -63,7 +63,8 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
 
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var operation = (AdminOperation)request[0];
-            var isLocalOnly = start.Access?.IsLocalOnly(AdminWire.PermissionsFor(operation) ?? Permissions.Replicate) == true;
+            var isLocalOnly =
+                start.Access?.IsLocalOnly(AdminWire.PermissionsFor(operation) ?? Permissions.Replicate) == true;
             if (isLocalOnly && !LocalMachine.Has(sender, own))
             {
                 return AdminWire.Failure(AdminOutcome.Forbidden, OpenAccess.Refusal);

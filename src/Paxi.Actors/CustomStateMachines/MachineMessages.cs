@@ -8,8 +8,8 @@ namespace Paxi.Actors.CustomStateMachines;
 // Nothing is retransmitted, because the next heartbeat repeats everything.
 //
 //   Replica that starts           Voter
-//     | MachineHeartbeat, asks ---------> |     notes the version, compares the hashes with its own of the same points
-//     | <--------------- MachineHeartbeat |
+//     | MachineHeartbeat, asks ----> |     notes the version, compares the hashes with its own of the same points
+//     | <---------- MachineHeartbeat |
 //
 // Safety does not depend on these messages. They only tell a gateway when to stamp a command (VersionStamp). How a
 // replica handles a command depends on the stamp, which is in the log.

@@ -83,7 +83,8 @@ internal sealed class MachineMonitor(
     /// <summary>The version that the peer last reported; null if it has reported none.</summary>
     public int? VersionOf(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) ? heard.Version : null;
 
-    public void Hear(MachineHeartbeat heartbeat) => _peers[heartbeat.From] = (heartbeat.Version, heartbeat.Reports, Now);
+    public void Hear(MachineHeartbeat heartbeat) =>
+        _peers[heartbeat.From] = (heartbeat.Version, heartbeat.Reports, Now);
 
     public bool IsPresent(ReplicaId peer) =>
         _peers.TryGetValue(peer, out var heard) && Now - heard.At <= PresenceTimeout;

@@ -11,7 +11,7 @@ namespace Paxi.Actors.Gateway;
 // whether the commands of a FeatureLevel may enter the log. Nothing is sent until one of them is needed, and never for
 // a level that the cluster was bootstrapped with (BootstrapFeatures.cs).
 //
-//   Gateway that is asked          Voter
+//   Gateway that is asked                 Voter
 //     | LevelAgreementNote, asks -------> |
 //     | <------------- LevelAgreementNote |
 //     | all agree: LevelAgreementNote --> |
@@ -42,7 +42,8 @@ internal enum LevelAgreement : byte
 }
 
 /// <param name="Asks">Whether the sender wants a note in reply.</param>
-internal record LevelAgreementNote(ReplicaId From, LevelAgreement LevelAgreement, bool Asks) : IWireMessage, IAdmissionMessage
+internal record LevelAgreementNote(ReplicaId From, LevelAgreement LevelAgreement, bool Asks)
+    : IWireMessage, IAdmissionMessage
 {
     private const byte Tag = 7;
     private const byte LevelTag = 31;
@@ -63,7 +64,8 @@ internal record LevelAgreementNote(ReplicaId From, LevelAgreement LevelAgreement
             new LevelNote(from, ReadAgreement(ref reader), reader.Bool(), (FeatureLevel)reader.Byte()));
     }
 
-    private static LevelAgreement ReadAgreement(ref WireReader reader) => (LevelAgreement)reader.Byte((byte)LevelAgreement.GivenByAll);
+    private static LevelAgreement ReadAgreement(ref WireReader reader) =>
+        (LevelAgreement)reader.Byte((byte)LevelAgreement.GivenByAll);
 
     private static void Write(LevelAgreementNote note, WireWriter writer)
     {

@@ -29,6 +29,12 @@ internal sealed class ReleaseCheck(
     /// <inheritdoc cref="PeerRelease.OnStamp" path="/summary"/>
     public void OnStamp(PeerLink link, EnvelopeStamp stamp, Address sender)
     {
+        // A replica of another cluster may have the same ID as the peer.
+        if (stamp.Cluster != 0 && local.Cluster != 0 && stamp.Cluster != local.Cluster)
+        {
+            return;
+        }
+
         if (link.Release.OnStamp(stamp, local.Now))
         {
             _ = AskAsync(link, link.Release.Run!.Value, sender);
@@ -54,9 +60,16 @@ internal sealed class ReleaseCheck(
                 return;
             }
 
-            // Another replica may have taken over the address since the stamp was sent.
             var description = await RosterLookup.DescribeAsync(roster, s_lookupTimeout, default).ConfigureAwait(false);
-            if (description?.From == link.Peer)
+
+            // A process that has not started its replica yet has no list of claims in any release.
+            if (description is null or { IdClaims: null, Epoch: null })
+            {
+                return;
+            }
+
+            // Another replica may have taken over the address since the stamp was sent.
+            if (description.From == link.Peer)
             {
                 links.Tell(new Answer(link, run, IsSupported: description.IdClaims is not null), ActorRefs.NoSender);
             }

@@ -21,7 +21,7 @@ public sealed record LogRoles(string Keeper, string? Proposer = null, string Lea
     /// Whether the keeper may hear of a decision long after others, when no further slot follows. It then takes a
     /// <see cref="CommitSeen"/> from the learner, when a replica that has executed the slot waits for this one.
     /// </summary>
-    public bool KeeperLearnsLate { get; init; }
+    internal bool KeeperLearnsLate { get; init; }
 
     /// <summary>
     /// Whether the keeper expects <see cref="LogStore.Truncated"/> to rise during <see cref="LogStore.Read"/> and

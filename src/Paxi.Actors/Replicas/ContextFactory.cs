@@ -112,7 +112,8 @@ internal sealed class ContextFactory(
             Contact = start.Contact,
             Supported = start.Supported,
             Position = start.Position,
-            DefaultQuota = start.CustomStateMachine is null ? StoreQuota.DefaultOf(start.Settings, start.MemoryBytes) : null,
+            DefaultQuota =
+                start.CustomStateMachine is null ? StoreQuota.DefaultOf(start.Settings, start.MemoryBytes) : null,
             HeapBytes = start.MemoryBytes,
             ReplicatedState = (machine, limits) => new(machine, limits.Within(start.MemoryBytes)),
             Random = random.Fork,

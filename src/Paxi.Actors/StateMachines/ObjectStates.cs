@@ -195,7 +195,8 @@ public abstract class ObjectStates
     }
 
     /// <summary>The counters to preserve when an object with <see cref="ErasableBytes"/> is erased.</summary>
-    internal virtual ObjectRemains RemainsOf(ObjectKey key) => throw new NotSupportedException("no object can be erased");
+    internal virtual ObjectRemains RemainsOf(ObjectKey key) =>
+        throw new NotSupportedException("no object can be erased");
 
     /// <summary>The approximate number of the object's sessions, which <see cref="RemainsOf"/> lists.</summary>
     internal virtual int SessionCount(ObjectKey key) => 0;

@@ -4,7 +4,7 @@ namespace Paxi.Actors.Wire;
 
 /// <summary>
 /// Encodes an envelope, which carries messages to one peer, as <c>from u32, settings u32, epoch varint, { tag u8,
-/// length u32, body{length} }*</c>. Tag 0 marks a control ("cold") message, which Hyperion serializes. Unknown tags are
+/// length u32, body{length} }*</c>. Tag 0 marks a control message, which Hyperion serializes. Unknown tags are
 /// skipped, so that a peer may have more message types, but a malformed body invalidates the whole envelope. The stamp,
 /// by which replicas detect diverged journals (see DivergenceGuard.cs), is encoded like a message with
 /// <see cref="WireRegistry.StampTag"/>.

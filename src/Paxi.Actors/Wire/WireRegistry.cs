@@ -8,7 +8,7 @@ public delegate T WireDecoder<out T>(ref WireReader reader, ReplicaId from) wher
 
 /// <summary>
 /// The closed list of message types. A type can be sent once it is registered with the role that receives it. A
-/// data-plane type has its own binary format; a control-plane ("cold") type is serialized by Hyperion. Nodes agree as
+/// data-plane type has its own binary format; a control-plane type is serialized by Hyperion. Nodes agree as
 /// long as they register the same protocols in the same order.
 /// </summary>
 public sealed partial class WireRegistry

@@ -56,8 +56,6 @@ internal sealed class LoadOptions
         command.Add(_file);
     }
 
-    public int Clients(ParseResult parsed) => Read(parsed).ClientCount;
-
     /// <summary>Reads the load plan. Options that the command does not offer keep their defaults.</summary>
     public LoadPlan Plan(ParseResult parsed) => Read(parsed).Plan();
 

@@ -65,10 +65,6 @@ internal sealed class LoadMeter
     /// <param name="now">A <see cref="Stopwatch"/> timestamp.</param>
     public void Close(long now) => Volatile.Write(ref _to, now);
 
-    /// <summary>Counts an arrival that was not started.</summary>
-    /// <param name="intended">The timestamp of its scheduled start.</param>
-    public void Miss(long intended) => Miss(intended, zone: 0);
-
     /// <inheritdoc cref="Miss(long)"/>
     internal void Miss(long intended, int zone)
     {

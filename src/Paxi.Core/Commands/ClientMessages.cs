@@ -52,7 +52,8 @@ internal sealed record ClientReplies(
 /// <param name="Request">The client's number for that request.</param>
 /// <param name="Reason">Why the request was refused.</param>
 /// <param name="Leader">The replica to ask instead, if one is known.</param>
-internal sealed record ClientRefusal(ulong Session, long Request, RefusalReason Reason, ReplicaId? Leader) : IClientReply;
+internal sealed record ClientRefusal(ulong Session, long Request, RefusalReason Reason, ReplicaId? Leader)
+    : IClientReply;
 
 /// <summary>
 /// The roles that accepted requests of this session have stopped because a new epoch starts. Unanswered commands may be

@@ -141,7 +141,8 @@ public sealed record Epoch
     /// Whether the given journal is the one with which the member votes in this epoch. Always true if the epoch has no
     /// identity.
     /// </summary>
-    public bool ListsJournal(ReplicaId member, ulong journal) => Identity is null || Identity.JournalOf(member) == journal;
+    public bool ListsJournal(ReplicaId member, ulong journal) =>
+        Identity is null || Identity.JournalOf(member) == journal;
 
     /// <summary>Whether that replica takes part in the protocol.</summary>
     public bool Involves(ReplicaId replica) => Lineup?.Has(replica) ?? Members.Contains(replica);
@@ -156,7 +157,7 @@ public sealed record Epoch
 
     /// <summary>The quorums of these members. With a placement, they are those of the keys without a rule.</summary>
     /// <param name="of">Creates the protocol's quorum system for a set of voters.</param>
-    /// <exception cref="QuorumException">
+    /// <exception cref="ArgumentException">
     /// These voters cannot satisfy the rules. The message is one line for the user.
     /// </exception>
     public QuorumSystem Quorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) =>

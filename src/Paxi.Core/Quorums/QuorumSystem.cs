@@ -9,7 +9,7 @@ namespace Paxi.Actors.Quorums;
 /// </summary>
 public abstract class QuorumSystem
 {
-    /// <exception cref="QuorumException">There are no members, more than 64, or one is named twice.</exception>
+    /// <exception cref="ArgumentException">There are no members, more than 64, or one is named twice.</exception>
     protected QuorumSystem(IEnumerable<ReplicaId> members)
     {
         Members = [.. members.Order()];
@@ -66,7 +66,7 @@ public abstract class QuorumSystem
     public string Show(VoteSet votes) => new MemberGrid(Members).Show(votes.Bits);
 
     /// <summary>A system of any two rules.</summary>
-    /// <exception cref="QuorumException">
+    /// <exception cref="ArgumentException">
     /// A number is out of range, or two quorums do not intersect. The message shows both.
     /// </exception>
     public static QuorumSystem Of(IEnumerable<ReplicaId> members, QuorumRule phase1, QuorumRule phase2) =>
@@ -79,7 +79,7 @@ public abstract class QuorumSystem
     /// <summary>
     /// Any q1 replicas in phase 1, any q2 in phase 2; q1 + q2 must exceed their number (Flexible Paxos).
     /// </summary>
-    /// <exception cref="QuorumException">A size is out of range, or the quorums do not intersect.</exception>
+    /// <exception cref="ArgumentException">A size is out of range, or the quorums do not intersect.</exception>
     public static QuorumSystem Flexible(IEnumerable<ReplicaId> members, int q1, int q2) =>
         Of(members, QuorumRule.Count(q1, "q1"), QuorumRule.Count(q2, "q2"));
 
@@ -111,12 +111,12 @@ public abstract class QuorumSystem
     /// <summary>
     /// WPaxos' flexible grid: survives fz whole zones, and fn replicas of each other zone (null: a minority).
     /// </summary>
-    /// <exception cref="QuorumException">fz or fn is out of range.</exception>
+    /// <exception cref="ArgumentException">fz or fn is out of range.</exception>
     public static QuorumSystem FlexibleGrid(IEnumerable<ReplicaId> members, int fz, int? fn = null) =>
         Of(members, QuorumRule.FlexibleGridPhase1(fz, fn), QuorumRule.FlexibleGridPhase2(fz, fn));
 
     /// <summary>The joint quorums of a membership change: each is a quorum of both systems.</summary>
-    /// <exception cref="QuorumException">Together there are more than 64 members.</exception>
+    /// <exception cref="ArgumentException">Together there are more than 64 members.</exception>
     public static QuorumSystem Joint(QuorumSystem old, QuorumSystem @new) => new JointQuorumSystem(old, @new);
 
     /// <summary>

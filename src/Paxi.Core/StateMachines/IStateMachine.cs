@@ -34,7 +34,7 @@ public interface IStateMachine
     /// <summary>Writes the entire state. Equal states must write equal bytes.</summary>
     /// <remarks>
     /// A snapshot has at most 1 GiB (<c>ReplicatedState.MaxWholeSnapshotBytes</c>). A larger state needs
-    /// <see cref="IPartedStateMachine"/>. Beyond the limit, the writer throws <see cref="SnapshotTooLargeException"/>.
+    /// <see cref="IPartedStateMachine"/>. Beyond the limit, the writer throws an exception.
     /// The replica logs this and continues without truncating its log, which stops accepting commands at
     /// <c>LogStore.LargestWindow</c> slots. To stay below the limit, let <see cref="Execute"/> throw
     /// <see cref="InvalidCommandException"/> for a command that would exceed it.

@@ -3,7 +3,7 @@ namespace Paxi.Actors.StateMachines;
 /// <summary>
 /// A state machine that gains new commands over time and supports rolling upgrades. A command is rejected before it
 /// enters the log until every voter supports its version. A replica that is too old for a command in the log stops with
-/// <see cref="OutdatedMachineException"/>. A state machine without this interface has version 1.
+/// an error. A state machine without this interface has version 1.
 /// </summary>
 /// <remarks>
 /// The behavior of an existing command must never change. Replicas exchange snapshots and objects during an upgrade, so

@@ -91,10 +91,6 @@ internal static class PortCheck
         Exposure.Check(settings, replicas, settings.Akka);
     }
 
-    /// <summary>Where Akka.Remote listens.</summary>
-    public static IPEndPoint RemotingEndPoint(PaxiSettings settings, ReplicaAddress replica) =>
-        new(Resolve(HostKey, RemotingHost(settings, replica), settings.Source), RemotingPort(settings, replica));
-
     /// <summary>The host that Akka.Remote binds: the replica's own, unless the <c>akka</c> section sets one.</summary>
     public static string RemotingHost(PaxiSettings settings, ReplicaAddress replica) =>
         settings.Akka.IsEmpty

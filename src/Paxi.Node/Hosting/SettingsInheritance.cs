@@ -3,17 +3,22 @@ using System.Text.Json;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Discovery;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 using Paxi.Node.Common;
 
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// Decides which settings a server uses although its file lacks them. It inherits only those that must be equal on all
-/// replicas, from a peer or from its saved description.
+/// Decides which settings a server uses although its file lacks them. From a peer or from its saved description, it
+/// inherits those that must be equal on all replicas, the election timeout that a long lease needs, and the revision
+/// floor.
 /// </summary>
 /// <param name="saved">What this node has saved in its previous run; null at its first start.</param>
 internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? saved, NodeConsole output)
 {
+    private const string ElectionTimeout = "election-timeout";
+    private const string Floor = StoreBodies.RevisionFloorSetting;
+
     /// <summary>Returns the offer without the settings that this node does not inherit.</summary>
     /// <param name="offer">A peer's answer or the saved description, which must include an epoch.</param>
     /// <exception cref="ConfigurationException">An offered setting has an invalid value.</exception>
@@ -31,11 +36,21 @@ internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? save
             .Concat(agreed.All.Select(static setting => setting.Key)).ToHashSet();
         string[] ownKeys = [.. SharedSettings.KeysIn(own.Section, protocol.Settings.Name)];
 
+        if (offered.Section.GetTimeSpan("lease.duration") > Reference.Section(own.Section).GetTimeSpan(ElectionTimeout))
+        {
+            agreedKeys.Add(ElectionTimeout);
+        }
+
         // The start compares the file with these, so they stay in the offer even if the file sets them.
         var required = offer.Settings.Where(setting => agreedKeys.Contains(setting.Key))
             .Where(setting => ownKeys.Contains(setting.Key) || !IsReset(setting.Key, offer, agreed));
-        var settings = KeepSaved([.. agreedKeys, .. ownKeys]).AddRange(required);
-        foreach (var (key, value) in offer.Settings.RemoveRange([.. settings.Keys, .. ownKeys]))
+        var settings = KeepSaved([.. agreedKeys, .. ownKeys, Floor]).AddRange(required);
+        if (!ownKeys.Contains(Floor) && HighestFloor(offer) is { } floor)
+        {
+            settings = settings.SetItem(Floor, floor);
+        }
+
+        foreach (var (key, value) in offer.Settings.RemoveRange([.. ownKeys, Floor]).Except(settings))
         {
             output.Line($"{LineOf(key, value)} is not inherited. To use it, add that line to this node's file.");
         }
@@ -53,9 +68,14 @@ internal sealed class SettingsInheritance(MachineSettings own, ClusterInfo? save
     private static bool IsUnsafe(string key, string value) =>
         (key, value) is ("admin", "on" or "true") or ("epochs.changes", "on") or ("read", "any");
 
+    /// <summary>With a lower floor, this node could issue a revision from before a restore again.</summary>
+    private string? HighestFloor(ClusterInfo offer) =>
+        new[] { offer.Settings.GetValueOrDefault(Floor), saved?.Settings.GetValueOrDefault(Floor) }
+            .MaxBy(static floor => long.TryParse(floor, out var number) ? number : -1);
+
     /// <summary>
-    /// A saved description may have other settings that were in no file of this node. Losing one such as
-    /// <c>store.revision-floor</c> would be unsafe, so they stay in use until the file sets them.
+    /// A saved description may have other settings that were in no file of this node. An upgrade must not change how
+    /// the node works, so they stay in use until the file sets them.
     /// </summary>
     private ImmutableSortedDictionary<string, string> KeepSaved(string[] exceptKeys)
     {

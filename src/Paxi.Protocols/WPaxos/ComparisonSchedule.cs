@@ -123,7 +123,8 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// <returns>Whether the tables are equal.</returns>
     public bool OnHeartbeat(PeerHeartbeat heartbeat, TableKnown own, TimeSpan now)
     {
-        var (peer, table, ownTable) = (Find(heartbeat.From), (heartbeat.Objects, heartbeat.Digest), (own.Objects, own.Digest));
+        var (peer, table, ownTable) =
+            (Find(heartbeat.From), (heartbeat.Objects, heartbeat.Digest), (own.Objects, own.Digest));
         if (peer.Table != table || peer.OwnTable != ownTable)
         {
             (peer.Table, peer.OwnTable, peer.ChangedAt) = (table, ownTable, now);

@@ -115,7 +115,8 @@ internal sealed class PendingSteps(TimeSpan retry)
                 continue;
             }
 
-            var pendingStep = open.PendingStep.Instead is var (after, other) && now - open.Since > after ? other : open.PendingStep;
+            var pendingStep =
+                open.PendingStep.Instead is var (after, other) && now - open.Since > after ? other : open.PendingStep;
             due.Add(open.Tries % 2 == 0 ? pendingStep : pendingStep with { IsDetour = true });
             Reschedule(open, now + (retry * (1 << (int)Math.Min(open.Tries++, MaxDoublings))));
         }

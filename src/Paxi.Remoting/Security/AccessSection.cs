@@ -75,7 +75,8 @@ internal sealed partial class AccessSection(Config section, string source, Func<
 
         var anonymous = PermissionsOf(Root, access, "anonymous");
         var named = Entries($"{Root}.users", access.GetValueOrDefault("users"), null);
-        if (named.Count == 0 && anonymous != Permissions.None && (anonymous | Permissions.Monitor) != OpenAccess.OfOtherMachines)
+        if (named.Count == 0 && anonymous != Permissions.None
+            && (anonymous | Permissions.Monitor) != OpenAccess.OfOtherMachines)
         {
             // Replicas would be anonymous callers too, so no other list could be enforced.
             throw Error(
@@ -313,7 +314,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
             Permissions.None => throw Error($"{path}.{key}: it must be a list of {string.Join(", ", Words.Keys)}"),
             Permissions.Compact when !entries.ContainsKey("keys") =>
                 throw Error($"{path}.{key}: compact is for a user with the setting keys; write includes it"),
-            var right => permissions | right,
+            var named => permissions | named,
         });
 
     private ConfigurationException Error(string message) => new($"{message} ({source})");

@@ -9,7 +9,9 @@ internal readonly record struct Denial(Permissions Missing, KeyRange? Range = nu
 {
     /// <summary>Names the weakest of several permissions of which any one would suffice.</summary>
     public static Denial OfAny(Permissions anyOf) =>
-        new(anyOf == (Permissions.Read | Permissions.Monitor) ? Permissions.Monitor : (Permissions)((int)anyOf & -(int)anyOf));
+        new(anyOf == (Permissions.Read | Permissions.Monitor)
+            ? Permissions.Monitor
+            : (Permissions)((int)anyOf & -(int)anyOf));
 }
 
 /// <summary>
@@ -49,7 +51,8 @@ internal readonly struct CommandAccess(Caller caller, bool isClientPort = false)
 
         // Whoever knows the ID of a lease can use it until it has its first key.
         ListLeases => On(KeyRange.All, Permissions.Read),
-        Compact when caller.HasKeyGrants && !caller.May(Permissions.Write) => Lacking(Permissions.Compact, caller.Permissions),
+        Compact when caller.HasKeyGrants && !caller.May(Permissions.Write) =>
+            Lacking(Permissions.Compact, caller.Permissions),
         Compact => Lacking(Permissions.Write, caller.Permissions),
         SetRetention or BumpRevision or RestoreEntries => Lacking(Both | Permissions.Members, caller.Permissions),
         _ => Lacking(Permissions.Replicate, caller.Permissions),

@@ -19,7 +19,8 @@ internal sealed class KeyGrants(IReadOnlyList<KeyGrant> grants)
     public RangeSet Writable { get; } = With(grants, Permissions.Write);
 
     /// <summary>The permissions that apply to at least one key.</summary>
-    public Permissions OnAnyKey { get; } = grants.Aggregate(Permissions.None, static (all, grant) => all | grant.Permissions);
+    public Permissions OnAnyKey { get; } =
+        grants.Aggregate(Permissions.None, static (all, grant) => all | grant.Permissions);
 
     /// <summary>Whether there are too many or too long ranges for a <see cref="LeaseScope"/>.</summary>
     public static bool ExceedLimits(IReadOnlyList<KeyGrant> grants) => grants.Count > LeaseScope.MaxRanges
@@ -29,6 +30,6 @@ internal sealed class KeyGrants(IReadOnlyList<KeyGrant> grants)
     public Permissions On(KeyRange range) => OnAnyKey
         & ((Readable.Covers(range) ? Permissions.Read : 0) | (Writable.Covers(range) ? Permissions.Write : 0));
 
-    private static RangeSet With(IReadOnlyList<KeyGrant> grants, Permissions right) =>
-        new([.. grants.Where(grant => grant.Permissions.HasFlag(right)).Select(static grant => grant.Range)]);
+    private static RangeSet With(IReadOnlyList<KeyGrant> grants, Permissions needed) =>
+        new([.. grants.Where(grant => grant.Permissions.HasFlag(needed)).Select(static grant => grant.Range)]);
 }

@@ -7,5 +7,6 @@ internal static class PermissionsExtensions
 
     public static Permissions Without(this Permissions permissions, Permissions removed) => permissions & ~removed;
 
-    public static bool HasAnyOf(this Permissions permissions, Permissions others) => (permissions & others) != Permissions.None;
+    public static bool HasAnyOf(this Permissions permissions, Permissions others) =>
+        (permissions & others) != Permissions.None;
 }

@@ -5,8 +5,8 @@ using Akka.Serialization;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Serializes <see cref="IControlMessage"/>s with Hyperion, restricted to the allowlist <see cref="KernelMessages"/>. It
-/// uses no manifest, because Akka would load the type that a manifest names before it could be rejected.
+/// Serializes <see cref="IControlMessage"/>s with Hyperion, restricted to the allowlist <see cref="KernelMessages"/>.
+/// It uses no manifest, because Akka would load the type that a manifest names before it could be rejected.
 /// </summary>
 internal sealed class HyperionSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {

@@ -19,7 +19,7 @@ public sealed record Violation(string Check, string Source, string Message, Time
 }
 
 /// <summary>A run violated a property. It is thrown so that no caller can overlook it.</summary>
-internal sealed class ViolationException(Violation violation) : Exception(violation.ToString())
+public sealed class ViolationException(Violation violation) : Exception(violation.ToString())
 {
     public Violation Violation { get; } = violation;
 }

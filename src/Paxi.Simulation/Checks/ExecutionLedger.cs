@@ -129,10 +129,6 @@ internal sealed class ExecutionLedger
     /// <summary>The logs that have a state machine of their own; none where a replica has one for everything.</summary>
     public IReadOnlyList<string> Parts => [.. _references.Keys];
 
-    /// <summary>The replicas that have a state machine for that log, in the order of their ids.</summary>
-    public IReadOnlyList<ReplicaId> ReplicasOf(string log) =>
-        [.. _executionsByLog.Keys.Where(part => part.Log == log).Select(part => part.Replica)];
-
     /// <summary>The snapshot of one replica's state machine; null before it has one.</summary>
     /// <param name="log">The log whose state machine is meant; null if all logs share one.</param>
     public ReadOnlyMemory<byte>? SnapshotOf(ReplicaId replica, string? log = null)

@@ -85,7 +85,7 @@ public sealed class FilmPage
     /// </summary>
     /// <param name="text">The transcript.</param>
     /// <param name="find">Finds a protocol by name, or throws <see cref="ArgumentException"/>.</param>
-    /// <exception cref="TranscriptException">A line that is not understood, or there is no <c>start</c>.</exception>
+    /// <exception cref="Exception">A line is not understood, or there is no <c>start</c>.</exception>
     public static FilmPage OfTranscript(string text, Func<string, IProtocol> find)
     {
         ArgumentNullException.ThrowIfNull(text);

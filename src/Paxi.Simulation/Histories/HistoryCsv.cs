@@ -84,8 +84,9 @@ internal sealed partial class HistoryCsv
             return false;
         }
 
-        // A key may start with the comment character too.
-        return row.StartsWith("#"u8)
+        // Before the first row, the comments of a JSON history are allowed too. A key may start like a comment.
+        var start = _isFirst ? row.TrimStart(" \t"u8) : row;
+        return start.StartsWith("#"u8) || (_isFirst && start.StartsWith("//"u8))
             ? !EndsWithTimes().IsMatch(Encoding.UTF8.GetString(row))
             : !HasKeys && row.StartsWith("PerSecond "u8);
     }

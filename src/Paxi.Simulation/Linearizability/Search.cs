@@ -349,9 +349,6 @@ internal sealed class Search
     internal bool IsEnabled(int operation) =>
         _states is null ? _problem.StepsOf(operation)[0].Allows(_state) : StateAfter(operation, _state) >= 0;
 
-    /// <summary>Whether no remaining operation can observe the value.</summary>
-    internal bool IsUnused(int value) => _counts.IsUnused(value);
-
     private int StateAfter(int operation, int state)
     {
         ReadOnlySpan<Step> steps = _problem.StepsOf(operation);

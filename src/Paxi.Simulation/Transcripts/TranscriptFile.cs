@@ -75,7 +75,4 @@ internal sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, strin
 
 /// <summary>A transcript that cannot be read or carried out.</summary>
 /// <param name="line">The line number, counted from 1.</param>
-internal sealed class TranscriptException(int line, string message) : Exception($"line {line}: {message}")
-{
-    public int Line { get; } = line;
-}
+internal sealed class TranscriptException(int line, string message) : Exception($"line {line}: {message}");

@@ -4,20 +4,4 @@ namespace Paxi.TestKit.World;
 /// Thrown when work enters the simulation from another thread, for example through an Ask timeout, PipeTo, Task.Run,
 /// Task.Delay or real I/O. No seed can reproduce the timing of such work, so the run fails.
 /// </summary>
-internal sealed class EscapedWorkException : Exception
-{
-    public EscapedWorkException(string message)
-        : base(message)
-    {
-    }
-
-    public EscapedWorkException()
-        : this("work escaped to another thread")
-    {
-    }
-
-    public EscapedWorkException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
-}
+public sealed class EscapedWorkException(string message) : Exception(message);

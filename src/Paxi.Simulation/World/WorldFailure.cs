@@ -51,52 +51,16 @@ public sealed record WorldFailure(TimeSpan At, string System, string Source, str
 }
 
 /// <summary>Errors were logged while the world ran.</summary>
-internal sealed class WorldFailedException : Exception
+public sealed class WorldFailedException : Exception
 {
-    public WorldFailedException(IReadOnlyList<WorldFailure> failures)
+    internal WorldFailedException(IReadOnlyList<WorldFailure> failures)
         : base($"{failures.Count} errors in the world, the first: {failures[0]}", failures[0].Cause) =>
         Failures = failures;
 
-    public WorldFailedException()
-    {
-    }
-
-    public WorldFailedException(string message)
-        : base(message)
-    {
-    }
-
-    public WorldFailedException(string message, Exception innerException)
+    internal WorldFailedException(string message, Exception innerException)
         : base(message, innerException)
     {
     }
 
     public IReadOnlyList<WorldFailure> Failures { get; } = [];
-}
-
-/// <summary>
-/// Listens to a system's event stream for errors and hands them to the world at once, without a mailbox.
-/// </summary>
-internal sealed class FailureListener(SimulatedSystem host) : MinimalActorRef
-{
-    public override ActorPath Path { get; } =
-        new RootActorPath(new Address("akka", host.Name)) / "simulation" / "failures";
-
-    public override IActorRefProvider Provider =>
-        ((ExtendedActorSystem)host.ActorSystem).Provider;
-
-    protected override void TellInternal(object message, IActorRef sender)
-    {
-        if (message is not Error error)
-        {
-            return;
-        }
-
-        var failure = new WorldFailure(
-            host.World.Now, host.Name, error.LogSource, error.Message?.ToString() ?? string.Empty, error.Cause);
-        if (failure.ViolatesInvariant || host.IsFiltered?.Invoke(error) != true)
-        {
-            host.World.AddFailure(failure);
-        }
-    }
 }

@@ -107,6 +107,20 @@ public sealed class ReleaseCheckTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(hasList, ExpectMsg<ReleaseCheck.Answer>(s_timeout).IsSupported);
     }
 
+    [Fact]
+    public void The_stamp_of_another_cluster_says_nothing_about_the_peer()
+    {
+        var settings = AgreedSettings.Of("none", Reference.Section(Config.Empty));
+        var local = new LocalReplica(s_self, settings, [s_self, s_peer], new WireRegistry(), Sys.Scheduler);
+        var check = new ReleaseCheck(local, new AkkaTransport(Sys, []), Sys, TestActor, Sys.Log);
+        var link = new PeerLink(s_peer);
+        local.Start(new LinksActor.StartRoles(1, 1, 0, [s_self, s_peer]), cluster: 7);
+
+        check.OnStamp(link, PeerReleaseTests.Stamp(1) with { Cluster = 8 }, PeerAddress);
+
+        Assert.Null(link.Release.Run);
+    }
+
     protected override void AfterAll()
     {
         Shutdown(_other);
@@ -123,7 +137,7 @@ public sealed class ReleaseCheckTests : Akka.TestKit.Xunit2.TestKit
     {
         _roster.ExpectMsg(ClusterInfo.Question, s_timeout);
         var description = new ClusterInfo(
-            s_peer, s_peer, 0, null, [new ReplicaAddress(s_peer, PeerAddress, null)],
+            s_peer, s_peer, 0, new Epoch(1, [s_peer]), [new ReplicaAddress(s_peer, PeerAddress, null)],
             ImmutableSortedDictionary<string, string>.Empty);
         _roster.Reply((description with { IdClaims = idClaims }).ToJson());
     }

@@ -43,7 +43,8 @@ public sealed class RuledReplica : IAsyncLifetime
     public async Task InitializeAsync()
     {
         Node = new SecureNode(Authority.Issue("replica"), Rules).WithReplica();
-        await PaxiExtension.Get(Node.System).Client.SendAsync(new Set("k", new byte[] { 1 }) { Timeout = SecureNode.WaitTimeout });
+        await PaxiExtension.Get(Node.System).Client.SendAsync(
+            new Set("k", new byte[] { 1 }) { Timeout = SecureNode.WaitTimeout });
     }
 
     public async Task DisposeAsync()
@@ -70,7 +71,8 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
         Scan scan = new(KeyRange.Of("k"));
         Put put = new("k", default);
         Conditional reading = new([Condition.Present("k")], [scan], []);
-        foreach (var read in (StoreCommand[])[scan, reading, new ReadChanges([KeyRange.All], 0), new ListLeases(), new GetStoreStatus()])
+        foreach (var read in (StoreCommand[])[scan, reading, new ReadChanges([KeyRange.All], 0), new ListLeases(),
+            new GetStoreStatus()])
         {
             Assert.Null((await client.SendAsync(read with { Timeout = SecureNode.WaitTimeout })).Error);
         }
@@ -154,7 +156,8 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
     [InlineData("any", "of-feeder", "feeder lacks the permission read", "feeder lacks the permission read")]
     [InlineData("any", "", "anonymous lacks the permission read;", "anonymous lacks the permission read;")]
     [InlineData("reader", "wrong", "the token matches no user", "the token matches no user")]
-    public async Task Each_command_is_done_or_has_failed_by_the_callers_rights(string certificate, string token, string? ofReads, string? ofWrites)
+    public async Task Each_command_is_done_or_has_failed_by_the_callers_rights(
+        string certificate, string token, string? ofReads, string? ofWrites)
     {
         await using var client = Node.Connect(Authority.Issue(certificate), token);
         var key = $"{certificate}-{token}";
@@ -164,7 +167,8 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
             .. Enumerable.Range(0, 20).SelectMany(_ => new Command[] { new Set(key, new byte[1]), new Get("k") }),
             new Get("k") { Mode = ReadMode.Any }, new Transact([new Get("k"), new Delete(key + "2")]),
         ];
-        foreach (var (command, reply) in commands.Zip(await Task.WhenAll(commands.Select(command => client.SendAsync(command)))))
+        foreach (var (command, reply)
+            in commands.Zip(await Task.WhenAll(commands.Select(command => client.SendAsync(command)))))
         {
             var denial = command is Get ? ofReads : ofWrites;
             Assert.Equal(denial is null ? Outcome.Done : Outcome.Failed, reply.Outcome);
@@ -185,10 +189,12 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
         foreach (var body in (byte[][])[write, Continuation.Join([1], write), asSiblings])
         {
             var reply = await client.SendAsync(new Invoke(body, IsReadOnly: true) { Mode = mode });
-            Assert.Equal((Outcome.Failed, true), (reply.Outcome, reply.Error!.Contains("lacks the permission write", StringComparison.Ordinal)));
+            Assert.Equal((Outcome.Failed, true),
+                (reply.Outcome, reply.Error!.Contains("lacks the permission write", StringComparison.Ordinal)));
         }
 
-        Assert.DoesNotContain("denied", (await client.SendAsync(new GetSiblings("k"))).Error ?? "", StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "denied", (await client.SendAsync(new GetSiblings("k"))).Error ?? "", StringComparison.Ordinal);
         Assert.False(await HasAsync("claimed"));
     }
 
@@ -211,17 +217,20 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
         var own = BatchWriter.Block(Batch.OwnSession, 1, [(1, Body(new Get("k")))]);
         await peer.SendAsync((what switch
         {
-            "envelope" => new AkkaMessage(links, new AkkaPayload(new byte[16], PaxiSerializer.FixedIdentifier, "E"), ""),
+            "envelope" =>
+                new AkkaMessage(links, new AkkaPayload(new byte[16], PaxiSerializer.FixedIdentifier, "E"), ""),
             "cluster" => new AkkaMessage(links, new AkkaPayload(default, 5, "IJ"), ""),
             "poison" => Message(links, PoisonPill.Instance),
-            "poison in a selection" => Message(root, new ActorSelectionMessage(PoisonPill.Instance, [new SelectChildName("user"), new SelectChildName("links")])),
+            "poison in a selection" => Message(root, new ActorSelectionMessage(
+                PoisonPill.Instance, [new SelectChildName("user"), new SelectChildName("links")])),
             "poison in Identify" => Message(links, new Identify(PoisonPill.Instance)),
             "system" => Message(links, new Terminate()),
             "sequence" => Message(links, StatusRequest.Instance) with { Sequence = 0 },
             "reply" => Message(links, new ClientInterrupted(1)),
             "the protocol's session" => Message(links, new ClientRequests(Batch.OwnSession, 1, ReadMode.Log, own)),
             "another's actor" => Message($"{Node.Address}/user/links/../shop", new Identify(1)),
-            _ => Message(root, new ActorSelectionMessage(new Identify(1), [new SelectChildName("user"), new SelectChildPattern("*")])),
+            _ => Message(root,
+                new ActorSelectionMessage(new Identify(1), [new SelectChildName("user"), new SelectChildPattern("*")])),
         }).ToFrame());
         Assert.Null(await peer.ReadMessageAsync());
         Assert.Equal(before + 1, Node.Refusals);
@@ -235,11 +244,13 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
     {
         using var peer = await DialAsync(token);
         var path = $"{Node.Address}/user/replica";
-        await peer.SendAsync(Message(path, new ChangeMembers(Array.Empty<ReplicaId>(), new ReplicaId[] { new(7, 7) })).ToFrame());
+        await peer.SendAsync(
+            Message(path, new ChangeMembers(Array.Empty<ReplicaId>(), new ReplicaId[] { new(7, 7) })).ToFrame());
         var ended = Assert.IsType<ChangeEnded>(await AnswerAsync(peer));
         Assert.Equal(may, !ended.Error!.Contains("writer lacks the permission members", StringComparison.Ordinal));
 
-        await peer.SendAsync(Message(path, new InjectFault(new DropFault(new ReplicaId(7, 7), TimeSpan.FromMilliseconds(1)))).ToFrame());
+        await peer.SendAsync(
+            Message(path, new InjectFault(new DropFault(new ReplicaId(7, 7), TimeSpan.FromMilliseconds(1)))).ToFrame());
         await peer.SendAsync(Message(path, EpochRequest.Instance).ToFrame());
         Assert.IsType(may ? typeof(FaultInjected) : typeof(EpochView), await AnswerAsync(peer));
     }
@@ -265,7 +276,10 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
         Assert.Equal(before + 1, Node.Refusals);
     }
 
-    /// <summary>Neither by its handshake nor as a sender: what is for that replica goes there, and the caller's answers to the caller.</summary>
+    /// <summary>
+    /// Neither by its handshake nor as a sender: what is for that replica goes there, and the caller's answers to the
+    /// caller.
+    /// </summary>
     [Fact]
     public async Task A_caller_cannot_take_a_replicas_address()
     {
@@ -273,7 +287,8 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
         var theirs = $"akka.ssl.tcp://paxi@127.0.0.1:{port}";
         using var caller = await RawPeer.DialAsync(Node.Ports[0], Authority.Issue("reader"));
         Assert.NotNull(await caller.GreetAsync("paxi", port));
-        var question = Message($"{Node.Address}/user/replica", EpochRequest.Instance) with { Sender = $"{theirs}/user/links" };
+        var question =
+            Message($"{Node.Address}/user/replica", EpochRequest.Instance) with { Sender = $"{theirs}/user/links" };
         await caller.SendAsync(question.ToFrame());
         Assert.IsType<EpochView>(await AnswerAsync(caller));
 
@@ -303,10 +318,12 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
         Node.System.ActorSelection($"akka.ssl.tcp://somebody@127.0.0.1:{port}/user/client").Tell("hello");
         using var dialled = await RawPeer.AcceptAsync(listener, Authority.Issue("reader"));
         Assert.Equal("", AkkaHandshake.Find(await dialled.ReadAsync())!.Value.Cookie);
-        await dialled.SendAsync(new AkkaHandshake(new Address("ssl.tcp", "somebody", "127.0.0.1", port), 8, "").ToFrame());
+        await dialled.SendAsync(
+            new AkkaHandshake(new Address("ssl.tcp", "somebody", "127.0.0.1", port), 8, "").ToFrame());
         Assert.IsType<ActorSelectionMessage>(await AnswerAsync(dialled));
 
-        var write = new ClientRequests(5, 1, ReadMode.Log, BatchWriter.Block(5, 1, [(1, Body(new Set("dialled", new byte[1])))]));
+        var write = new ClientRequests(
+            5, 1, ReadMode.Log, BatchWriter.Block(5, 1, [(1, Body(new Set("dialled", new byte[1])))]));
         await dialled.SendAsync(Message($"{Node.Address}/user/links", write).ToFrame());
         Assert.True(Denials.IsDenial(Assert.IsType<ClientReplies>(await AnswerAsync(dialled)), CommandStatus.Refused));
         await dialled.SendAsync(Message($"{Node.Address}/user/links", PoisonPill.Instance).ToFrame());
@@ -317,7 +334,8 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
     public async Task A_client_takes_no_connection_of_somebody_who_claims_to_be_a_replica()
     {
         var port = FreePorts.Take(1)[0];
-        await using var client = Node.Connect(Authority.Issue("any"), "of-writer", $"akka.remote.dot-netty.tcp.port = {port}");
+        await using var client =
+            Node.Connect(Authority.Issue("any"), "of-writer", $"akka.remote.dot-netty.tcp.port = {port}");
         Assert.Equal(Outcome.Done, (await client.SendAsync(new Get("k"))).Outcome);
         using var impostor = await RawPeer.DialAsync(port, Authority.Issue("reader"));
         Assert.Null(await impostor.GreetAsync("paxi", Node.Ports[0]));
@@ -330,7 +348,8 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
     public async Task Replicas_know_each_other_by_token_or_by_certificate(bool byCertificate)
     {
         var rules = !byCertificate ? RuledReplica.Rules
-            : "paxi.access.users { replicas { certificate = replica, may = [replicate] }\n writer { token = of-writer, may = [read, write] } }";
+            : "paxi.access.users { replicas { certificate = replica, may = [replicate] }\n "
+                + "writer { token = of-writer, may = [read, write] } }";
         var ports = FreePorts.Take(2).ToArray();
         await using var first = new SecureNode(Files("replica"), rules, ports).WithReplica();
         await using var second = new SecureNode(Files("replica"), rules, ports, 1).WithReplica();
@@ -389,7 +408,8 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
     {
         var serializer = Node.System.Serialization.FindSerializerFor(message);
         return new AkkaMessage(
-            recipient, new AkkaPayload(serializer.ToBinary(message), serializer.Identifier, Serialization.ManifestFor(serializer, message)),
+            recipient, new AkkaPayload(
+                serializer.ToBinary(message), serializer.Identifier, Serialization.ManifestFor(serializer, message)),
             $"{Own}/temp/a");
     }
 

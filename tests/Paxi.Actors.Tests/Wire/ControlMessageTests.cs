@@ -35,7 +35,8 @@ public sealed class ControlMessageTests : IDisposable
     {
         var serializer = _system.Serialization.FindSerializerFor(message);
         Assert.IsType<HyperionSerializer>(serializer);
-        return _system.Serialization.Deserialize(serializer.ToBinary(message), serializer.Identifier, Serialization.ManifestFor(serializer, message));
+        return _system.Serialization.Deserialize(
+            serializer.ToBinary(message), serializer.Identifier, Serialization.ManifestFor(serializer, message));
     }
 
     [Theory]
@@ -57,9 +58,11 @@ public sealed class ControlMessageTests : IDisposable
     [Fact]
     public void A_status_keeps_its_rows_whatever_list_holds_them()
     {
-        List<KeyValuePair<string, string>> rows = [new("ballot", "3.1.1"), new("long", new string('x', 300)), new("empty", "")];
+        List<KeyValuePair<string, string>> rows =
+            [new("ballot", "3.1.1"), new("long", new string('x', 300)), new("empty", "")];
         var status = new ReplicaStatus(Two, ReplicaState.Failed, "disk full",
-            [new RoleStatus("journal", rows), new RoleStatus("leader", [.. rows]), new RoleStatus("none", rows.ToImmutableList())]);
+            [new RoleStatus("journal", rows), new RoleStatus("leader", [.. rows]),
+                new RoleStatus("none", rows.ToImmutableList())]);
         var copy = Assert.IsType<ReplicaStatus>(RoundTrip(status));
         Assert.Equal((status.Id, status.State, status.Reason), (copy.Id, copy.State, copy.Reason));
         Assert.Equal(status.Roles.Select(role => role.Role), copy.Roles.Select(role => role.Role));
@@ -69,11 +72,13 @@ public sealed class ControlMessageTests : IDisposable
     [Fact]
     public async Task Orders_are_taken_only_where_admin_is_on()
     {
-        var bytes = new HyperionSerializer((ExtendedActorSystem)_system).ToBinary(new InjectFault(new CrashFault(TimeSpan.Zero)));
+        var bytes = new HyperionSerializer((ExtendedActorSystem)_system).ToBinary(
+            new InjectFault(new CrashFault(TimeSpan.Zero)));
         var off = ActorSystem.Create("off", Reference.Whole);
         try
         {
-            Assert.Throws<WireFormatException>(() => off.Serialization.Deserialize(bytes, HyperionSerializer.FixedIdentifier, ""));
+            Assert.Throws<WireFormatException>(
+                () => off.Serialization.Deserialize(bytes, HyperionSerializer.FixedIdentifier, ""));
             Assert.Equal(1, WireExtension.Get(off).Refusals.Count);
         }
         finally
@@ -86,7 +91,8 @@ public sealed class ControlMessageTests : IDisposable
     public void A_part_of_a_message_is_no_message()
     {
         var part = new HyperionCodec(KernelMessages.Control).Write(new CrashFault(TimeSpan.Zero));
-        Assert.Throws<WireFormatException>(() => _system.Serialization.Deserialize(part, HyperionSerializer.FixedIdentifier, ""));
+        Assert.Throws<WireFormatException>(
+            () => _system.Serialization.Deserialize(part, HyperionSerializer.FixedIdentifier, ""));
     }
 
     [Fact]
@@ -132,9 +138,12 @@ public sealed class ControlMessageTests : IDisposable
     public void What_is_no_plain_data_is_an_error_when_it_is_registered()
     {
         var registry = new WireRegistry();
-        Assert.Contains("abstract", Assert.Throws<ArgumentException>(() => registry.RegisterCold<HoldsFault>("links")).Message, StringComparison.Ordinal);
-        Assert.Contains("plain data", Assert.Throws<ArgumentException>(() => registry.RegisterCold<HoldsDictionary>("links")).Message, StringComparison.Ordinal);
-        Assert.Contains("plain data", Assert.Throws<ArgumentException>(() => registry.RegisterCold<HoldsAction>("links")).Message, StringComparison.Ordinal);
+        Assert.Contains("abstract", Assert.Throws<ArgumentException>(
+            () => registry.RegisterCold<HoldsFault>("links")).Message, StringComparison.Ordinal);
+        Assert.Contains("plain data", Assert.Throws<ArgumentException>(
+            () => registry.RegisterCold<HoldsDictionary>("links")).Message, StringComparison.Ordinal);
+        Assert.Contains("plain data", Assert.Throws<ArgumentException>(
+            () => registry.RegisterCold<HoldsAction>("links")).Message, StringComparison.Ordinal);
         Assert.Throws<ArgumentException>(() => registry.RegisterCold<HoldsObject>("links"));
     }
 

@@ -71,9 +71,8 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
     }
 
     [Theory]
-    [InlineData("store.revision-floor = 1000", true)]
-    [InlineData("store.revision-floor = 1000", false)]
     [InlineData("epochs.changes = off", true)]
+    [InlineData("epochs.changes = off", false)]
     [InlineData("steal.policy = null", true)]
     [InlineData("partition = \"1:,2:h\"", true)]
     public void A_value_that_only_the_saved_description_has_stays_in_use_until_the_file_has_the_printed_line(
@@ -103,6 +102,45 @@ public sealed class SettingsInheritanceTests : ConfigurationFiles
         Edit("algorithm = wpaxos", "");
         Restart("21");
         AssertKeysEverywhere(["algorithm"]);
+    }
+
+    [Fact]
+    public void A_kept_value_does_not_hide_another_one_of_the_voter()
+    {
+        StartAll("batch.pipeline = 3", "");
+        SaveAsInheritingEverything(2, hasSources: true);
+
+        Edit("batch.pipeline = 5", "");
+        Restart("12");
+
+        Assert.Contains("paxi.batch.pipeline = 5 is not inherited.", _output.ToString());
+    }
+
+    [Theory]
+    [InlineData("store.revision-floor = 20000", "20000")]
+    [InlineData("store.revision-floor = 5", "9000")]
+    [InlineData("", "9000")]
+    public void A_node_inherits_the_highest_revision_floor(string later, string expected)
+    {
+        StartAll("algorithm = kpaxos, store.revision-floor = 9000", "");
+        Assert.Equal("9000", _saved[3].Settings["store.revision-floor"]);
+
+        Edit($"algorithm = kpaxos\n{later}", "");
+        Restart("12");
+
+        Assert.Equal(expected, _saved[2].Settings["store.revision-floor"]);
+    }
+
+    [Theory]
+    [InlineData("2s", true)]
+    [InlineData("100ms", false)]
+    public void A_long_lease_is_inherited_with_the_election_timeout_that_it_needs(string lease, bool isNeeded)
+    {
+        StartAll($"algorithm = paxos, lease.duration = {lease}, election-timeout = 3s", "");
+        Join(2, asked: 2);
+
+        Assert.Equal(isNeeded, KeysOf(2).Contains("election-timeout"));
+        Assert.DoesNotContain("only deployment.json", _output.ToString());
     }
 
     [Theory]

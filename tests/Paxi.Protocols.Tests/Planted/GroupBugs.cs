@@ -107,7 +107,8 @@ internal static class GroupBugs
             return right.TryForChanges(objects, command, results);
         }
 
-        internal override void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change) => right.ApplyChange(key, change);
+        internal override void ApplyChange(ObjectKey key, ReadOnlyMemory<byte> change) =>
+            right.ApplyChange(key, change);
 
         public override void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results) =>
             right.Execute(objects, batch, results);

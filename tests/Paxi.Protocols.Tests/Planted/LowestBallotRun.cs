@@ -23,7 +23,8 @@ internal sealed record LowestBallotRun(string Steps, string[] Batches)
             new PlantedProtocol(bug), new ClusterOptions { Seed = seed, MoreChecks = () => [steps] }))
         {
             cluster.Tolerates = Tolerated.Everything;
-            var workload = Workload.Sample(new SeededRandom(seed), operations: 2, clients: 2, cluster.Protocol.Promises);
+            var workload =
+                Workload.Sample(new SeededRandom(seed), operations: 2, clients: 2, cluster.Protocol.Promises);
             steps.Describe(cluster, new RunOptions { Seed = seed }, workload with { Transactions = 0 });
             Run(cluster);
         }

@@ -8,7 +8,8 @@ namespace Paxi.TestKit.Tests.CustomStateMachines;
 /// <summary>A state machine that has reached its bound takes nothing that grows it, and all else.</summary>
 public sealed class BoundTests
 {
-    private const string Full = ": the state machine has reached its MaxStateBytes, 100; it takes only commands that do not grow it";
+    private const string Full =
+        ": the state machine has reached its MaxStateBytes, 100; it takes only commands that do not grow it";
 
     [Theory]
     [InlineData("paxos", "invalid")]

@@ -6,7 +6,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>
-/// Files of blanks: <c>put NAME LENGTH</c>, <c>drop NAME</c>, <c>size NAME</c>. It has only what every state machine has.
+/// Files of blanks: <c>put NAME LENGTH</c>, <c>drop NAME</c>, <c>size NAME</c>. It has only what every state machine
+/// has.
 /// </summary>
 /// <param name="padding">Added to each length: replicas with different ones diverge.</param>
 internal class Files(int padding = 0) : IStateMachine
@@ -50,7 +51,8 @@ internal class Files(int padding = 0) : IStateMachine
 }
 
 /// <summary>The same with objects, snapshots in parts and a bound.</summary>
-internal class PartedFiles(int padding = 0, long most = 1 << 30) : Files(padding), IObjectStateMachine, IPartedStateMachine
+internal class PartedFiles(int padding = 0, long most = 1 << 30)
+    : Files(padding), IObjectStateMachine, IPartedStateMachine
 {
     public bool IsFrozen { get; private set; }
 
@@ -67,7 +69,8 @@ internal class PartedFiles(int padding = 0, long most = 1 << 30) : Files(padding
         state.Write(Lengths.TryGetValue(key.ToString(), out var length) ? BitConverter.GetBytes(length) : []);
 
     public void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state) =>
-        Lengths = state.IsEmpty ? Lengths.Remove(key.ToString()) : Lengths.SetItem(key.ToString(), BitConverter.ToInt32(state.Span));
+        Lengths = state.IsEmpty ? Lengths.Remove(key.ToString())
+            : Lengths.SetItem(key.ToString(), BitConverter.ToInt32(state.Span));
 
     public ISnapshotParts BeginSnapshot()
     {
@@ -100,12 +103,15 @@ internal class PartedFiles(int padding = 0, long most = 1 << 30) : Files(padding
     }
 }
 
-/// <summary>Version 2 of <see cref="Files"/>, which has no versions: it brings <c>touch NAME</c>, and the read <c>size new</c>.</summary>
+/// <summary>
+/// Version 2 of <see cref="Files"/>, which has no versions: it brings <c>touch NAME</c>, and the read <c>size new</c>.
+/// </summary>
 internal sealed class NewFiles(long most = 1 << 30) : PartedFiles(most: most), IVersionedStateMachine
 {
     public int Version => 2;
 
-    public int VersionOf(ReadOnlySpan<byte> command) => command.StartsWith("touch "u8) || command.SequenceEqual("size new"u8) ? 2 : 1;
+    public int VersionOf(ReadOnlySpan<byte> command) =>
+        command.StartsWith("touch "u8) || command.SequenceEqual("size new"u8) ? 2 : 1;
 
     public override void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
         base.Execute(Words(command) is ["touch", var name] ? Encoding.UTF8.GetBytes($"put {name} 1") : command, result);

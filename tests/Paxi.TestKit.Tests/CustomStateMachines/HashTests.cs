@@ -30,13 +30,15 @@ public sealed class HashTests
     [Trait("Category", "swarm")]
     public void A_single_diverging_write_is_detected(string algorithm)
     {
-        using var files = new MachineCluster(algorithm, () => new PartedFiles(), third: () => new PartedFiles(padding: 1));
+        using var files =
+            new MachineCluster(algorithm, () => new PartedFiles(), third: () => new PartedFiles(padding: 1));
         files.Cluster.Tolerates = Tolerated.Everything;
         files.Do("put a 5");
         files.Wait(10);
         Assert.Equal([ReplicaState.Running, ReplicaState.Running, ReplicaState.Stopped], States(files));
         Assert.Matches(@"^3\.1 in (object 'a'|the state[^,]*)$", files.Of("1.1", "differs"));
-        Assert.Single(files.Errors, line => line.StartsWith("Replicas 1.1 and 3.1 differ in ", StringComparison.Ordinal));
+        Assert.Single(
+            files.Errors, line => line.StartsWith("Replicas 1.1 and 3.1 differ in ", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -45,7 +47,8 @@ public sealed class HashTests
     public void A_diverging_write_is_detected_within_a_zone(string algorithm)
     {
         using var cluster = new SimulatedCluster(
-            ProtocolList.Find(algorithm), new ClusterOptions { Zones = 2, Nodes = 3, StateMachine = () => new PartedFiles() });
+            ProtocolList.Find(algorithm),
+                new ClusterOptions { Zones = 2, Nodes = 3, StateMachine = () => new PartedFiles() });
         cluster.Tolerates = Tolerated.Everything;
         cluster.Machines[new ReplicaId(1, 3)] = () => new PartedFiles(padding: 1);
         cluster.Start();
@@ -191,7 +194,8 @@ public sealed class HashTests
         var watch = new MachineMonitor(new PartedFiles(), TimeSpan.FromSeconds(1), 1, static () => TimeSpan.Zero);
         var objects = new ReplicatedObjects(new PartedFiles(), new SessionLimits(), watch);
         objects.Try([new ObjectKey("a")], BatchWriter.Block(7, 1, [(1L, (ReadOnlyMemory<byte>)"put a 1"u8.ToArray())]));
-        objects.Execute([new ObjectKey("b")], BatchWriter.Block(7, 1, [(2L, (ReadOnlyMemory<byte>)"put b 1"u8.ToArray())]), null);
+        objects.Execute(
+            [new ObjectKey("b")], BatchWriter.Block(7, 1, [(2L, (ReadOnlyMemory<byte>)"put b 1"u8.ToArray())]), null);
         Assert.Equal("b", Assert.Single(watch.Hashes.Latest()).Point.Name);
     }
 
@@ -200,7 +204,8 @@ public sealed class HashTests
     {
         var machines = new List<Files>();
         using var parted =
-            new MachineCluster("paxos", () => Keep(machines, new PartedFiles()), third: () => new PartedFiles(padding: 1));
+            new MachineCluster(
+                "paxos", () => Keep(machines, new PartedFiles()), third: () => new PartedFiles(padding: 1));
         parted.Cluster.Tolerates = Tolerated.Everything;
         using var whole = new MachineCluster("paxos", () => Keep(machines, new Files()));
         foreach (var files in new[] { parted, whole })
@@ -219,7 +224,8 @@ public sealed class HashTests
     [Fact]
     public void Nothing_is_hashed_where_it_is_switched_off_and_the_store_has_no_such_role()
     {
-        using var files = new MachineCluster("paxos", () => new Files(), () => new Files(1), "state-machine.compare-interval = 0");
+        using var files =
+            new MachineCluster("paxos", () => new Files(), () => new Files(1), "state-machine.compare-interval = 0");
         files.Do("put a 5");
         files.Wait(5);
         Assert.Equal("off 0", $"{files.Of("1.1", "hashing")} {files.Of("1.1", "compared")}");

@@ -36,7 +36,8 @@ internal sealed class MachineCluster : IDisposable
     public static Invoke Command(string text) => new(Encoding.UTF8.GetBytes(text), IsReadOnly: false);
 
     public static string Show(Reply reply) =>
-        reply.Outcome == Outcome.Done ? Encoding.UTF8.GetString(reply.Value!.Value.Span) : $"{reply.Outcome}: {reply.Error}";
+        reply.Outcome == Outcome.Done ? Encoding.UTF8.GetString(reply.Value!.Value.Span)
+            : $"{reply.Outcome}: {reply.Error}";
 
     public SimulatedClient Client(params string[] at) => Cluster.AddClient(at.Select(static id => ReplicaId.Parse(id)));
 

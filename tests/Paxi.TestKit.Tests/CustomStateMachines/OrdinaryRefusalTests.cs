@@ -5,7 +5,9 @@ using static Paxi.TestKit.Tests.CustomStateMachines.TallyCluster;
 
 namespace Paxi.TestKit.Tests.CustomStateMachines;
 
-/// <summary>The same state machine without versions on all replicas, which refuses bad input often: that must stop nothing.</summary>
+/// <summary>
+/// The same state machine without versions on all replicas, which refuses bad input often: that must stop nothing.
+/// </summary>
 [Trait("Category", "medium")]
 public sealed class OrdinaryRefusalTests
 {
@@ -19,7 +21,8 @@ public sealed class OrdinaryRefusalTests
     [InlineData(3)]
     public void All_replicas_restart_with_refusals_in_their_logs(int nodes)
     {
-        using var tally = new TallyCluster("paxos", [], new ClusterOptions { Nodes = nodes, Settings = "snapshot.every-slots = 12" });
+        using var tally =
+            new TallyCluster("paxos", [], new ClusterOptions { Nodes = nodes, Settings = "snapshot.every-slots = 12" });
         for (var round = 1; round <= 6; round++)
         {
             Assert.Equal([Invalid, $"{round}", Invalid], [tally.Do("garbage"), tally.Do("add 1"), tally.Do("garbage")]);
@@ -36,7 +39,8 @@ public sealed class OrdinaryRefusalTests
     {
         for (var seed = 1UL; seed <= 4; seed++)
         {
-            var options = new ClusterOptions { Seed = seed, Settings = "snapshot { every-slots = 90, retain-slots = 0 }" };
+            var options =
+                new ClusterOptions { Seed = seed, Settings = "snapshot { every-slots = 90, retain-slots = 0 }" };
             using var tally = new TallyCluster("paxos", [], options);
             tally.Elect(3);
             tally.Cluster.Node(Id(2)).Crash();
@@ -46,7 +50,8 @@ public sealed class OrdinaryRefusalTests
                 tally.Do("add 0");
             }
 
-            // 1.2 gets the slot in a snapshot of 1.3, so only 1.3 can tell 1.1, which executes it again, what became of it.
+            // 1.2 gets the slot in a snapshot of 1.3, so only 1.3 can tell 1.1, which executes it again, what became of
+            // it.
             tally.Cluster.Node(Id(2)).Start();
             tally.Wait(2);
             tally.Cluster.Node(Id(3)).Crash();
@@ -109,7 +114,8 @@ public sealed class OrdinaryRefusalTests
             {
                 var down = tally.Cluster.Nodes[random.Next(3)];
                 down.Crash();
-                tally.Cluster.Nodes.Where(node => node.IsUp && random.Next(2) == 0).ToList().ForEach(static node => node.Restart());
+                tally.Cluster.Nodes.Where(node => node.IsUp && random.Next(2) == 0).ToList().ForEach(
+                    static node => node.Restart());
                 tally.Wait(3);
                 for (var count = random.Next(3, 15); count > 0; count--)
                 {
@@ -149,7 +155,8 @@ public sealed class OrdinaryRefusalTests
     {
         using var tally = new TallyCluster("paxos", []);
         tally.Elect(3);
-        var (wrong, right, replies) = (tally.Cluster.AddClient([Id(3)]), tally.Cluster.AddClient([Id(3)]), new List<string>());
+        var (wrong, right, replies) =
+            (tally.Cluster.AddClient([Id(3)]), tally.Cluster.AddClient([Id(3)]), new List<string>());
         Assert.All([wrong, right], client => Assert.Equal(Outcome.Done, client.Execute(Command("add 0")).Outcome));
         tally.Wait(1);
         tally.Cluster.Network.Link(Id(1), Id(3)).Clog(TimeSpan.FromMilliseconds(150));

@@ -15,7 +15,8 @@ public sealed class RepairTests
     private const string Both = "add 100=100,bonus 50=150";
     private const string Invalid = "Failed: invalid: no such command";
 
-    public static TheoryData<string> Logs => ["paxos", "hpaxos", "chain", "sdpaxos", "raft", "blockchain", "paxos_groups"];
+    public static TheoryData<string> Logs =>
+        ["paxos", "hpaxos", "chain", "sdpaxos", "raft", "blockchain", "paxos_groups"];
 
     [Theory]
     [MemberData(nameof(Logs))]
@@ -32,8 +33,10 @@ public sealed class RepairTests
             Assert.Equal("151", tally.Do("add 1"));
             tally.Wait(4);
             Assert.Equal("151", tally.ReadAt(old));
-            Assert.Equal("no 1 none", $"{tally.Of(old, "astray")} {tally.Of(old, "repairs")} {tally.Of(old, "differs")}");
-            Assert.StartsWith($"Replica 1.{old} rejected a command in slot ", Assert.Single(tally.Errors), StringComparison.Ordinal);
+            Assert.Equal(
+                "no 1 none", $"{tally.Of(old, "astray")} {tally.Of(old, "repairs")} {tally.Of(old, "differs")}");
+            Assert.StartsWith(
+                $"Replica 1.{old} rejected a command in slot ", Assert.Single(tally.Errors), StringComparison.Ordinal);
         }
     }
 
@@ -182,7 +185,8 @@ public sealed class RepairTests
     {
         // Their state machine is versioned, so they compare no refusals.
         using var files = new MachineCluster("paxos", () => new NewFiles(), third: () => new Files());
-        for (var tries = 0; tries < 40 && files.Do("put a 1") == "1" && files.Cluster.Leader != new Actors.ReplicaId(3, 1); tries++)
+        for (var tries = 0; tries < 40 && files.Do("put a 1") == "1"
+            && files.Cluster.Leader != new Actors.ReplicaId(3, 1); tries++)
         {
             files.Cluster.Node(files.Cluster.Leader!.Value).Restart();
             files.Wait(3);
@@ -238,7 +242,8 @@ public sealed class RepairTests
     [InlineData(false)]
     public void A_replica_that_cannot_read_the_state_stays_aside_and_votes(bool throwsAsItShould)
     {
-        Exception fault = throwsAsItShould ? new WireFormatException("what is a bonus?") : new FormatException("what is a bonus?");
+        Exception fault =
+            throwsAsItShould ? new WireFormatException("what is a bonus?") : new FormatException("what is a bonus?");
         using var tally = new TallyCluster("paxos", [3], oldMachine: () => new Tally(false, fault));
         tally.Do("add 100");
         tally.Do("bonus 50");
@@ -317,7 +322,9 @@ public sealed class RepairTests
             Seed = (ulong)seed,
             Nodes = nodes,
             Network = new NetworkOptions { Loss = 0.02, Duplication = 0.02, Reordering = 0.05 },
-            Settings = $"snapshot {{ every-slots = {random.Next(5, 200)}, retain-slots = {random.Next(20)}, chunk-bytes = 256 }}",
+            Settings =
+                $"snapshot {{ every-slots = {random.Next(5, 200)}, "
+                + $"retain-slots = {random.Next(20)}, chunk-bytes = 256 }}",
         });
         var (cluster, replies) = (tally.Cluster, new List<(string Command, Reply Reply)>());
         var clients = Enumerable.Range(0, 3).Select(_ => cluster.AddClient()).ToArray();
@@ -331,7 +338,8 @@ public sealed class RepairTests
             {
                 Heal();
                 var node = cluster.Nodes[random.Next(nodes)];
-                random.GetItems<Action>([node.Crash, () => cluster.Network.Partition(node.Name), static () => { }], 1)[0]();
+                random.GetItems<Action>(
+                    [node.Crash, () => cluster.Network.Partition(node.Name), static () => { }], 1)[0]();
             }
         }
 
@@ -342,7 +350,8 @@ public sealed class RepairTests
         Assert.InRange(replies.Count(static one => one.Reply.Outcome == Outcome.Done), 20, 120);
         foreach (var (command, reply) in replies.Where(static one => one.Reply.Outcome != Outcome.Unknown))
         {
-            Assert.Equal(reply.Outcome == Outcome.Done ? MachineCluster.Show(reply) : null, lines.GetValueOrDefault(command));
+            Assert.Equal(
+                reply.Outcome == Outcome.Done ? MachineCluster.Show(reply) : null, lines.GetValueOrDefault(command));
         }
 
         Assert.All(tally.Errors, line => Assert.Matches("rejected a command in|differ in", line));

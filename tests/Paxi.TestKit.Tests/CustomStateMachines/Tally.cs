@@ -5,8 +5,10 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.TestKit.Tests.CustomStateMachines;
 
 /// <summary>
-/// A sum, in a machine without versions: <c>add N</c>, <c>take N</c> if there is so much, <c>sum</c>, and in its later form
-/// <c>bonus N</c>. A third word tells equal commands apart. The state is every write that it has executed, with its result.
+/// A sum, in a machine without versions: <c>add N</c>, <c>take N</c> if there is so much, <c>sum</c>, and in its later
+/// form
+/// <c>bonus N</c>. A third word tells equal commands apart. The state is every write that it has executed, with its
+/// result.
 /// </summary>
 /// <param name="unreadable">What it throws at a snapshot that has a bonus; null where it reads that.</param>
 internal sealed class Tally(bool knowsBonus, Exception? unreadable = null) : IObjectStateMachine
@@ -37,13 +39,16 @@ internal sealed class Tally(bool knowsBonus, Exception? unreadable = null) : IOb
 
     public bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => true;
 
-    public void WriteSnapshot(IBufferWriter<byte> snapshot) => Encoding.UTF8.GetBytes(string.Join(',', _lines), snapshot);
+    public void WriteSnapshot(IBufferWriter<byte> snapshot) =>
+        Encoding.UTF8.GetBytes(string.Join(',', _lines), snapshot);
 
-    public void ReadSnapshot(ReadOnlyMemory<byte> snapshot) => _lines = unreadable is null || snapshot.Span.IndexOf("bonus"u8) < 0
+    public void ReadSnapshot(ReadOnlyMemory<byte> snapshot) =>
+        _lines = unreadable is null || snapshot.Span.IndexOf("bonus"u8) < 0
         ? [.. Encoding.UTF8.GetString(snapshot.Span).Split(',', StringSplitOptions.RemoveEmptyEntries)]
         : throw unreadable;
 
-    public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) => objects.Add(new ObjectKey("sum"));
+    public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
+        objects.Add(new ObjectKey("sum"));
 
     public void WriteObject(ObjectKey key, IBufferWriter<byte> state) => WriteSnapshot(state);
 

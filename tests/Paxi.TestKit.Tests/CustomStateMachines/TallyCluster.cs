@@ -13,10 +13,12 @@ namespace Paxi.TestKit.Tests.CustomStateMachines;
 internal sealed class TallyCluster : IDisposable
 {
     /// <param name="old">Those that do not know <c>bonus</c>.</param>
-    public TallyCluster(string algorithm, int[] old, ClusterOptions? options = null, Func<IStateMachine>? oldMachine = null)
+    public TallyCluster(
+        string algorithm, int[] old, ClusterOptions? options = null, Func<IStateMachine>? oldMachine = null)
     {
         Cluster = new SimulatedCluster(
-            ProtocolList.Find(algorithm), (options ?? new ClusterOptions()) with { StateMachine = static () => new Tally(true) });
+            ProtocolList.Find(algorithm),
+                (options ?? new ClusterOptions()) with { StateMachine = static () => new Tally(true) });
         Array.ForEach(old, node => Cluster.Machines[Id(node)] = oldMachine ?? (static () => new Tally(false)));
 
         // An old replica refuses commands that the others execute, which the checks report as a violation.
@@ -41,7 +43,8 @@ internal sealed class TallyCluster : IDisposable
     public string ReadAt(int node) =>
         MachineCluster.Show(Cluster.AddClient([Id(node)]).Execute(Command("sum") with { Mode = ReadMode.Any }));
 
-    public string? Of(int node, string name, string role = KernelRoles.Machine) => Cluster.StatusOf(Id(node))!.Find(role, name);
+    public string? Of(int node, string name, string role = KernelRoles.Machine) =>
+        Cluster.StatusOf(Id(node))!.Find(role, name);
 
     public void Wait(double seconds) => Cluster.World.Run(static () => false, TimeSpan.FromSeconds(seconds));
 

@@ -166,7 +166,8 @@ public sealed class VersionTests
     {
         using var files = new MachineCluster(algorithm, () => new NewFiles());
         files.Cluster.Tolerates = Tolerated.LoggedErrors;
-        Assert.Equal("0", MachineCluster.Show(files.Client("1.1").Execute(new Invoke("size new"u8.ToArray(), IsReadOnly: true))));
+        Assert.Equal("0",
+            MachineCluster.Show(files.Client("1.1").Execute(new Invoke("size new"u8.ToArray(), IsReadOnly: true))));
         files.Wait(1);
         var inUse = files.Of("3.1", "version_in_use");
         files.Restart("3.1", () => new PartedFiles());
@@ -231,7 +232,9 @@ public sealed class VersionTests
         bank.Cluster.Checks.ThrowIfViolated();
     }
 
-    /// <summary>The old one has no versions, so it cannot tell the command from others: it lets it in, or passes it on.</summary>
+    /// <summary>
+    /// The old one has no versions, so it cannot tell the command from others: it lets it in, or passes it on.
+    /// </summary>
     [Theory]
     [InlineData("paxos")]
     [InlineData("epaxos")]
@@ -291,7 +294,8 @@ public sealed class VersionTests
         store.Wait(3);
         Assert.Equal("ok", store.Do("2new"));
         store.Wait(1);
-        Assert.Equal("2new", MachineCluster.Show(store.Client("3.1").Execute(new Invoke("1"u8.ToArray(), IsReadOnly: true))));
+        Assert.Equal(
+            "2new", MachineCluster.Show(store.Client("3.1").Execute(new Invoke("1"u8.ToArray(), IsReadOnly: true))));
     }
 
     [Fact]
@@ -304,7 +308,8 @@ public sealed class VersionTests
         objects.WriteObject(key, written);
         state.Execute(touch, wantsResults: false);
 
-        Assert.Throws<OutdatedMachineException>(() => Objects(new PartedFiles()).ReadObject(key, written.WrittenMemory));
+        Assert.Throws<OutdatedMachineException>(
+            () => Objects(new PartedFiles()).ReadObject(key, written.WrittenMemory));
         Assert.Throws<OutdatedMachineException>(() => State(new Files()).Restore(state.Snapshot()));
 
         // Who has read it passes the version on.
@@ -329,7 +334,8 @@ public sealed class VersionTests
     }
 
     /// <summary>
-    /// One object. A command begins with the digit of its version; that alone reads, and anything longer is the new value.
+    /// One object. A command begins with the digit of its version; that alone reads, and anything longer is the new
+    /// value.
     /// </summary>
     private sealed class Register(int version) : IObjectStateMachine, IVersionedStateMachine
     {
@@ -345,7 +351,8 @@ public sealed class VersionTests
             WriteSnapshot(result);
         }
 
-        public bool TryOverwrite(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Encoding.UTF8.GetBytes("ok", result) > 0;
+        public bool TryOverwrite(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
+            Encoding.UTF8.GetBytes("ok", result) > 0;
 
         public bool IsReadOnly(ReadOnlySpan<byte> command) => command.Length == 1;
 
@@ -355,7 +362,8 @@ public sealed class VersionTests
 
         public void ReadSnapshot(ReadOnlyMemory<byte> snapshot) => _value = snapshot.ToArray();
 
-        public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) => objects.Add(new ObjectKey("the one"));
+        public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
+            objects.Add(new ObjectKey("the one"));
 
         public void WriteObject(ObjectKey key, IBufferWriter<byte> state) => WriteSnapshot(state);
 

@@ -62,6 +62,8 @@ public sealed class SavedHistoryTests : IDisposable
     [InlineData("k,a,,0,1\nk,,a,2,3\ntotal,,,4,5", 0)]
     [InlineData("# say \"a\", twice\nk,a,,0,1\n\uFEFFk,,a,2,3", 0)]
     [InlineData("sep=,\nk,a;b;c;d;e;f,,0,1\nk,,a;b;c;d;e;f,2,3", 0)]
+    [InlineData("// recorded today\n  # by hand\nk,a,,0,1\nk,,a,2,3", 0)]
+    [InlineData("//k,a,,0,1\n//k,,,2,3", 1)]
     [InlineData(Benchmark, 0)]
     public void Values_are_what_the_file_says(string text, int status) => Assert.Equal(status, Check(text, Encoding.UTF8));
 

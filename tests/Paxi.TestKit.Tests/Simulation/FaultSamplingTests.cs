@@ -66,8 +66,10 @@ public sealed class FaultSamplingTests
         {
             var (with, without) = (Generate(seed, all, swarm: true), Generate(seed, others, swarm: true));
             Assert.Equal(without.Conditions, with.Conditions);
-            Assert.Equal(without.Events.Select(fault => fault.ToString()), with.Events.Where(fault => fault is not MembersEvent).Select(fault => fault.ToString()));
-            Assert.Equal(with.Events.Any(fault => fault is MembersEvent), with.Settings.Contains("change-timeout", StringComparison.Ordinal));
+            Assert.Equal(without.Events.Select(fault => fault.ToString()),
+                with.Events.Where(fault => fault is not MembersEvent).Select(fault => fault.ToString()));
+            Assert.Equal(with.Events.Any(fault => fault is MembersEvent),
+                with.Settings.Contains("change-timeout", StringComparison.Ordinal));
         }
     }
 
@@ -77,8 +79,10 @@ public sealed class FaultSamplingTests
     {
         var few = Plans(1);
         Assert.Contains(few, static plan => plan.Used.Contains(FaultPlan.LostDisks));
-        Assert.DoesNotContain(few, static plan => plan.Used.Contains(FaultPlan.LostDisks) && plan.Used.Contains(FaultPlan.Members));
-        Assert.Contains(Plans(3), static plan => plan.Used.Contains(FaultPlan.LostDisks) && plan.Used.Contains(FaultPlan.Members));
+        Assert.DoesNotContain(
+            few, static plan => plan.Used.Contains(FaultPlan.LostDisks) && plan.Used.Contains(FaultPlan.Members));
+        Assert.Contains(
+            Plans(3), static plan => plan.Used.Contains(FaultPlan.LostDisks) && plan.Used.Contains(FaultPlan.Members));
 
         static FaultPlan[] Plans(int zones) => [.. Enumerable.Range(1, 100).Select(seed => new FaultPlanGenerator(
             new SeededRandom((ulong)seed), [.. SimulatedCluster.Ids(zones, 3)], MaxDrift,
@@ -95,8 +99,10 @@ public sealed class FaultSamplingTests
             var (with, without) =
                 (Generate(seed, FaultChoice.Swarm.Families, swarm: true), Generate(seed, others, swarm: true));
             Assert.Equal(without.Conditions, with.Conditions);
-            Assert.Equal(without.Events.Select(fault => fault.ToString()), with.Events.Where(fault => fault is not SuspendEvent).Select(fault => fault.ToString()));
-            Assert.Equal(with.Events.Any(fault => fault is SuspendEvent), with.Settings.Contains("lease.duration = 0\n", StringComparison.Ordinal));
+            Assert.Equal(without.Events.Select(fault => fault.ToString()),
+                with.Events.Where(fault => fault is not SuspendEvent).Select(fault => fault.ToString()));
+            Assert.Equal(with.Events.Any(fault => fault is SuspendEvent),
+                with.Settings.Contains("lease.duration = 0\n", StringComparison.Ordinal));
         }
 
         var named = Generate(1, [FaultPlan.Suspensions], swarm: false);
@@ -104,7 +110,10 @@ public sealed class FaultSamplingTests
         Assert.Equal("lease.duration = 0\n", named.Settings);
     }
 
-    /// <summary>They are in the swarm only when they are named, and nothing else of a seed depends on it but that the members stay.</summary>
+    /// <summary>
+    /// They are in the swarm only when they are named, and nothing else of a seed depends on it but that the members
+    /// stay.
+    /// </summary>
     [Fact]
     public void Faults_that_last_leave_the_other_draws_as_they_were()
     {
@@ -117,7 +126,8 @@ public sealed class FaultSamplingTests
             Assert.Null(without.Lasting);
             Assert.Equal(without.Conditions, with.Conditions);
             Assert.Equal(
-                without.Events.Where(fault => with.Lasting is null || fault is not (MembersEvent or LostDiskEvent)).Select(fault => fault.ToString()),
+                without.Events.Where(fault => with.Lasting is null || fault is not (MembersEvent or LostDiskEvent))
+                    .Select(fault => fault.ToString()),
                 with.Events.Select(fault => fault.ToString()));
             if (with.Lasting is { } lasting)
             {
@@ -128,7 +138,10 @@ public sealed class FaultSamplingTests
         Assert.Equal(Enum.GetValues<LastingKind>().Count(static kind => kind <= LastingKind.Link), kinds.Count);
     }
 
-    /// <summary>In about half of the runs in which the members change: some are out of reach for longer than the voters' patience.</summary>
+    /// <summary>
+    /// In about half of the runs in which the members change: some are out of reach for longer than the voters'
+    /// patience.
+    /// </summary>
     [Fact]
     public void Some_runs_remove_unreachable_voters()
     {
@@ -145,7 +158,8 @@ public sealed class FaultSamplingTests
             Assert.All(plan.Events.Where(IsOutOfReach), fault => Assert.True(fault.For > options.UnreachableAfter));
         }
 
-        static bool IsOutOfReach(FaultEvent fault) => fault is MembersEvent { Change: MembersChange.Dies or MembersChange.IsCutOff };
+        static bool IsOutOfReach(FaultEvent fault) =>
+            fault is MembersEvent { Change: MembersChange.Dies or MembersChange.IsCutOff };
     }
 
     [Fact]
@@ -187,9 +201,12 @@ public sealed class FaultSamplingTests
                     .ToArray();
         var gaps = plans.Where(plan => plan.Events.Any(fault => fault is GapsEvent)).ToArray();
         Assert.InRange(gaps.Length, 15, 45);
-        Assert.All(gaps.Where(static plan => !plan.Conditions.IsFar), plan => Assert.Equal("thrifty = on\nbatch.pipeline = 32\nretransmit-interval = 250ms\n", plan.Settings));
-        Assert.All(plans.Except(gaps).Where(static plan => !plan.Conditions.IsFar), plan => Assert.Equal("batch.pipeline = 1\nthrifty = on\n", plan.Settings));
-        Assert.Contains(gaps, plan => plan.Events.Any(fault => fault is GapsEvent { Crashes: true, Spared.Length: > 0 }));
+        Assert.All(gaps.Where(static plan => !plan.Conditions.IsFar),
+            plan => Assert.Equal("thrifty = on\nbatch.pipeline = 32\nretransmit-interval = 250ms\n", plan.Settings));
+        Assert.All(plans.Except(gaps).Where(static plan => !plan.Conditions.IsFar),
+            plan => Assert.Equal("batch.pipeline = 1\nthrifty = on\n", plan.Settings));
+        Assert.Contains(
+            gaps, plan => plan.Events.Any(fault => fault is GapsEvent { Crashes: true, Spared.Length: > 0 }));
         Assert.Contains(gaps, plan => plan.Events.Any(fault => fault is GapsEvent { Kind: "partition" }));
     }
 

@@ -13,9 +13,6 @@ public sealed class SimulatedWorldTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Fact]
-    public void The_exception_can_be_created_without_failures() => Assert.Empty(new WorldFailedException().Failures);
-
-    [Fact]
     public void Timers_fire_at_their_exact_time_and_in_the_order_they_were_set()
     {
         _world.ScheduleOnce(TimeSpan.FromMilliseconds(5), () => Log("c"));

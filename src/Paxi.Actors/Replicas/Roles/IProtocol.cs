@@ -65,11 +65,11 @@ public interface IProtocol
     /// </summary>
     bool NeedsLeader => !ProposesAnywhere;
 
-    /// <summary>True if the <see cref="ProposerRole"/> answers <see cref="TransferLeadership"/>.</summary>
+    /// <summary>True if the <see cref="ProposerRole"/> has a <see cref="LeaderHandover"/>.</summary>
     bool TransfersLeadership => false;
 
     /// <summary>True if the <see cref="ProposerRole"/> answers <see cref="HandOver"/> before an orderly stop.</summary>
-    bool HandsOver => TransfersLeadership;
+    internal bool HandsOver => TransfersLeadership;
 
     /// <summary>
     /// True if a client stays with the replica that it contacted even when another one served the request; false if it
@@ -82,14 +82,15 @@ public interface IProtocol
     string ReaderRole { get; }
 
     /// <summary>
-    /// The first role to receive a <see cref="KeysQuery"/>. If null, a backup needs a store that supports scans.
+    /// The role that lists the keys for a backup, such as the learner of <see cref="Logs.LogRoles"/>. If null, a backup
+    /// needs a store that supports scans.
     /// </summary>
     string? KeysRole => null;
 
     /// <summary>
     /// The role that receives a <see cref="CheckpointRequest"/>; null if the journal always has all executed state.
     /// </summary>
-    string? CheckpointRole => null;
+    internal string? CheckpointRole => null;
 
     /// <summary>
     /// Migrates the journal to the epoch's <see cref="Epoch.Generation"/>. Before each start of the roles, the replica
@@ -98,7 +99,8 @@ public interface IProtocol
     /// </summary>
     /// <param name="context">Creates a context without roles, for the settings and an empty state machine.</param>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    internal IReadOnlyList<JournalWrite> PrepareJournal(IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
+    internal IReadOnlyList<JournalWrite> PrepareJournal(
+        IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
         [];
 
     /// <summary>Rebuilds the keys that one replica's journal holds, for a backup without a quorum.</summary>

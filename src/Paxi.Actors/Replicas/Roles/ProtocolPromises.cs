@@ -38,7 +38,7 @@ public sealed record ProtocolPromises(
     /// Whether every replica learns the changes of every key, and reports them by <see cref="ObjectChanges"/>. The
     /// replicas of a protocol with <see cref="Owners"/> then push changes to watchers, which otherwise poll.
     /// </summary>
-    public bool WatchesKeys { get; init; }
+    internal bool WatchesKeys { get; init; }
 
     /// <summary>
     /// Whether every replica stores every key once, which <see cref="OneLog"/> implies. The quota then treats a replica

@@ -230,7 +230,8 @@ public sealed record ReplicaContext
     internal bool HasKeyValueStore => StoreMonitor is { IsStore: not false };
 
     /// <summary>The bytes that count towards this replica's quota, and that quota if it has one.</summary>
-    internal (long Used, long? Quota) QuotaUsage => (Usage.Bytes, Usage.QuotaBytes > 0 ? Usage.QuotaBytes : DefaultQuota);
+    internal (long Used, long? Quota) QuotaUsage =>
+        (Usage.Bytes, Usage.QuotaBytes > 0 ? Usage.QuotaBytes : DefaultQuota);
 
     /// <summary>Whether the voters have agreed on the feature level at which keys may forget sessions.</summary>
     internal bool AllowsSessionTrims => StoreMonitor is { AllowsWriteLimits: true };
@@ -298,7 +299,8 @@ public sealed record ReplicaContext
     }
 
     /// <summary>The next roles use the same <see cref="OwnStateMachine"/> if their epoch meets the condition.</summary>
-    internal void KeepStateMachineIf(Func<Epoch, bool> condition) => ForNextEpoch[nameof(KeepStateMachineIf)] = condition;
+    internal void KeepStateMachineIf(Func<Epoch, bool> condition) =>
+        ForNextEpoch[nameof(KeepStateMachineIf)] = condition;
 
     /// <summary>Returns the object that the previous epoch kept under this name, or null.</summary>
     public T? KeptFromLastEpoch<T>(string name)

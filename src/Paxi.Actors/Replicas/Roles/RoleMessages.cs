@@ -12,7 +12,7 @@ namespace Paxi.Actors.Replicas;
 /// first message that a role gets from the replica. Nothing arrives from peers or clients before all roles have it in
 /// their mailbox.
 /// </summary>
-internal sealed record RolesStarted : INoSerializationVerificationNeeded
+public sealed record RolesStarted : INoSerializationVerificationNeeded
 {
     public static readonly RolesStarted Instance = new();
 }
@@ -42,7 +42,8 @@ public sealed record Propose(Batch Batch) : INoSerializationVerificationNeeded
 /// <param name="Asked">As in <see cref="Propose.Asked"/>.</param>
 /// <param name="Hops">As in <see cref="Propose.Hops"/>.</param>
 /// <param name="Batch">Blocks of any number of sessions.</param>
-internal sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Batch) : INoSerializationVerificationNeeded
+internal sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Batch)
+    : INoSerializationVerificationNeeded
 {
     /// <summary>As in <see cref="Propose.Mode"/>.</summary>
     public ReadMode Mode { get; init; }

@@ -37,8 +37,6 @@ internal readonly ref struct Change
 
     public ReadOnlySpan<byte> Key { get; }
 
-    public bool IsDelete => Bytes[_afterOffset] == 0;
-
     public KeyState After
     {
         get

@@ -10,7 +10,8 @@ namespace Paxi.Protocols.Common;
 /// <param name="Least">The smallest threshold.</param>
 /// <param name="Most">The largest threshold.</param>
 /// <param name="Create">Creates the policy from the threshold; null if objects never move.</param>
-internal sealed record StealPolicyDefinition(string Name, double Least, double Most, Func<double, IStealPolicy>? Create);
+internal sealed record StealPolicyDefinition(
+    string Name, double Least, double Most, Func<double, IStealPolicy>? Create);
 
 /// <summary>The list of all steal policies.</summary>
 internal static class StealPolicies

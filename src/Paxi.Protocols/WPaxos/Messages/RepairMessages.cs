@@ -93,7 +93,9 @@ internal sealed record AnnouncementsChecked(Announced Announced, bool IsIntact, 
 internal sealed record TableQuery(bool HasCompared, bool HavePeersSettled, VoteSet Reached)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Learner → peers: the content of the next heartbeat (<see cref="PeerHeartbeat"/>), and its progress.</summary>
+/// <summary>
+/// Learner → peers: the content of the next heartbeat (<see cref="PeerHeartbeat"/>), and its progress.
+/// </summary>
 /// <param name="Dropped">How many missing states the learner has stopped asking for since its start.</param>
 /// <param name="HasSettled">Whether it no longer waits for the votes that it found in the journal.</param>
 /// <param name="IsFarBehind">Whether it is copying many objects that it has missed; see MissedObjects.</param>

@@ -63,9 +63,6 @@ internal readonly record struct TransactionId(ulong Start, long Number)
 internal sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Place> Places, Batch Command,
     IReadOnlyList<ReadOnlyMemory<byte>> States)
 {
-    /// <summary>The place that decides whether the transaction commits. It is unrelated to home zones.</summary>
-    public Place Home => Primary;
-
     /// <summary>The place of the commit, in the log of the first object.</summary>
     internal Place Primary => Places[0];
 

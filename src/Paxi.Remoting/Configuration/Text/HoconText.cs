@@ -8,10 +8,6 @@ namespace Paxi.Actors.Configuration;
 /// </summary>
 internal static class HoconText
 {
-    /// <summary>Reads a file and its includes.</summary>
-    /// <exception cref="ConfigurationException">The file is missing, unreadable or not valid HOCON.</exception>
-    public static Config Load(string path) => HoconFile.Load(path).Content;
-
     /// <summary>Parses a text and its includes.</summary>
     /// <param name="source">Its name, for messages; includes are relative to it.</param>
     /// <param name="text">The HOCON.</param>

@@ -103,7 +103,8 @@ internal sealed partial class ClientFilter(
     public void ReportStray(string what) => access.Refused.Report(
         peer,
         $"it sent {what}, "
-            + $"which no client sends{(Permissions.HasFlag(Permissions.Replicate) ? "" : $"; {Refusal(Permissions.Replicate)}")}",
+            + "which no client sends"
+            + (Permissions.HasFlag(Permissions.Replicate) ? "" : $"; {Refusal(Permissions.Replicate)}"),
         "rights");
 
     /// <summary>Converts an actor selection into a direct message to the selected path.</summary>

@@ -99,7 +99,9 @@ internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
     {
         if (_onAllKeys.HasFlag(Both))
         {
-            return IsAdministrative(body) && !_onAllKeys.HasFlag(Permissions.Members) ? new Denial(Permissions.Members) : null;
+            return IsAdministrative(body) && !_onAllKeys.HasFlag(Permissions.Members)
+                ? new Denial(Permissions.Members)
+                : null;
         }
 
         // An empty body opens the session, which needs only the permission to read.

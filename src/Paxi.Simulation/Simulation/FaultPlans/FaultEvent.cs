@@ -204,7 +204,8 @@ internal sealed record ClogEvent(TimeSpan At, TimeSpan For, FaultTarget From, Fa
 }
 
 /// <summary>The replica's disk takes this much longer for each sync.</summary>
-internal sealed record SlowDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target, TimeSpan Delay) : FaultEvent(At, For)
+internal sealed record SlowDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target, TimeSpan Delay)
+    : FaultEvent(At, For)
 {
     public override string Kind => "slowdisk";
 
@@ -234,7 +235,8 @@ internal sealed record DiskFailureEvent(TimeSpan At, TimeSpan For, FaultTarget T
 /// True if it is replaced at once. Otherwise the empty replica first runs for the same duration as if nothing had
 /// happened.
 /// </param>
-internal sealed record LostDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool IsNoticed) : FaultEvent(At, For)
+internal sealed record LostDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool IsNoticed)
+    : FaultEvent(At, For)
 {
     public override string Kind => FaultPlan.LostDisks;
 
@@ -274,7 +276,8 @@ internal sealed record DiskCopyEvent(TimeSpan At, TimeSpan For, FaultTarget Targ
 }
 
 /// <summary>The replica's clock jumps and drifts. The drift ends when the fault ends.</summary>
-internal sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, long DriftPartsPerMillion, TimeSpan Step)
+internal sealed record ClockEvent(
+    TimeSpan At, TimeSpan For, FaultTarget Target, long DriftPartsPerMillion, TimeSpan Step)
     : FaultEvent(At, For)
 {
     public override string Kind => "clock";
