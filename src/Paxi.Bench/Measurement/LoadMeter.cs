@@ -65,7 +65,8 @@ internal sealed class LoadMeter
     /// <param name="now">A <see cref="Stopwatch"/> timestamp.</param>
     public void Close(long now) => Volatile.Write(ref _to, now);
 
-    /// <inheritdoc cref="Miss(long)"/>
+    /// <summary>Counts an arrival that was not started.</summary>
+    /// <param name="intended">The timestamp of its scheduled start.</param>
     internal void Miss(long intended, int zone)
     {
         if (!IsInside(intended))

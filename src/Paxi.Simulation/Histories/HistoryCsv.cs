@@ -30,6 +30,9 @@ internal sealed partial class HistoryCsv
     private int _width = Names.Length;
     private bool _isFirst = true;
 
+    /// <summary>Ends an error about the current row, if a wrongly detected separator may be its cause.</summary>
+    private string _separatorHint = "";
+
     private bool HasKeys => _columns[0] >= 0;
 
     /// <returns>The history, and false if the file has no key column.</returns>
@@ -99,6 +102,10 @@ internal sealed partial class HistoryCsv
             return null;
         }
 
+        var mayHaveOther = separator != ',' || fields.Any(static field => field.ContainsAny(';', '\t', '|'));
+        _separatorHint = mayHaveOther
+            ? $". The detected separator is '{separator}'; if that is wrong, add a first line such as sep=, or sep=;"
+            : "";
         var isFirst = _isFirst;
         _isFirst = false;
         if (TryHeading(fields, number))
@@ -116,10 +123,7 @@ internal sealed partial class HistoryCsv
         if (fields.Length < _width || Array.FindLastIndex(fields, static field => field.Length > 0) >= _width)
         {
             string expected = isFirst ? $"a JSON object or {Form}" : HasKeys ? Form : KeylessForm;
-            string hint = separator == ','
-                ? ""
-                : $". The detected separator is '{separator}'; to use commas, add the first line sep=,";
-            throw new HistoryException(number, $"{fields.Length} fields; expected {expected}{hint}");
+            throw new HistoryException(number, $"{fields.Length} fields; expected {expected}{_separatorHint}");
         }
 
         return ToOperation(fields, number);
@@ -249,7 +253,7 @@ internal sealed partial class HistoryCsv
         string shown = (field.Length > 60 ? field[..60] + "…" : field).ReplaceLineEndings(" ");
         throw new HistoryException(
             number, $"{name} is '{shown}'; "
-                + $"expected {(HasKeys ? "an integer number of nanoseconds" : "seconds, such as 1.5")}");
+                + $"expected {(HasKeys ? "an integer number of nanoseconds" : "seconds, such as 1.5")}{_separatorHint}");
     }
 
     [GeneratedRegex(

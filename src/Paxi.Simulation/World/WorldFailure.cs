@@ -64,3 +64,30 @@ public sealed class WorldFailedException : Exception
 
     public IReadOnlyList<WorldFailure> Failures { get; } = [];
 }
+
+/// <summary>
+/// Listens to a system's event stream for errors and hands them to the world at once, without a mailbox.
+/// </summary>
+internal sealed class FailureListener(SimulatedSystem host) : MinimalActorRef
+{
+    public override ActorPath Path { get; } =
+        new RootActorPath(new Address("akka", host.Name)) / "simulation" / "failures";
+
+    public override IActorRefProvider Provider =>
+        ((ExtendedActorSystem)host.ActorSystem).Provider;
+
+    protected override void TellInternal(object message, IActorRef sender)
+    {
+        if (message is not Error error)
+        {
+            return;
+        }
+
+        var failure = new WorldFailure(
+            host.World.Now, host.Name, error.LogSource, error.Message?.ToString() ?? string.Empty, error.Cause);
+        if (failure.ViolatesInvariant || host.IsFiltered?.Invoke(error) != true)
+        {
+            host.World.AddFailure(failure);
+        }
+    }
+}

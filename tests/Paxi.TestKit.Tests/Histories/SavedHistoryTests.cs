@@ -86,6 +86,8 @@ public sealed class SavedHistoryTests : IDisposable
     [InlineData("k,a,,0,1\nk,,é,2,3", "line 2: it is neither UTF-8 nor UTF-16 with a byte-order mark; save")]
     [InlineData("k,a;b;c;d;e;f,,0,1",
         "line 1: 6 fields; expected a JSON object or key,input,output,start,end. The detected separator is ';'")]
+    [InlineData("k;a,b,c,d,0;;10;20\nk;;a,b,c,d,0;30;40",
+        "line 1: start is 'd'; expected an integer number of nanoseconds. The detected separator is ','")]
     [InlineData(Json, "line 1: it is neither UTF-8 nor")]
     [InlineData("\"\0k\0\"\0,\0", "line 1: it is neither UTF-8 nor")]
     [InlineData("\u00FF\u00FEk\0\0\u00D8,\0", "it is neither UTF-8 nor")]

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Paxi.Actors;
+using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
@@ -96,6 +97,11 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
         else if (releases.Length > 1)
         {
             yield return $"Releases differ: {each}.";
+            if (releases.Any(static same => same.Key == Releases.Unreported))
+            {
+                yield return "A replica of an unknown release is older than da70e9b6, so replicas of this release "
+                    + "ignore it, as in a network partition. See upgrading.md.";
+            }
         }
     }
 
