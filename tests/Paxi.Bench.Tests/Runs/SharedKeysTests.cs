@@ -37,10 +37,12 @@ public sealed class SharedKeysTests
         Assert.All(Operations(load, null, 11), static operation => Assert.Equal("paxi-bench-1000", operation.Key));
     }
 
-    [Fact]
-    public void Generators_draw_different_operations_and_values()
+    [Theory]
+    [InlineData(Workload.UniqueValueBytes)]
+    [InlineData(100)]
+    public void Generators_draw_different_operations_and_values(int valueBytes)
     {
-        var load = new LoadSpec { Workload = new() { W = 1, ValueBytes = Workload.UniqueValueBytes } };
+        var load = new LoadSpec { Workload = new() { W = 1, ValueBytes = valueBytes } };
         var (one, other) = (Operations(load, West, long.MaxValue), Operations(load, West, long.MaxValue / 3));
 
         Assert.NotEqual(Keys(one), Keys(other));
