@@ -18,7 +18,7 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     internal sealed record Entry(Type Type, byte Tag, string Role, Action<IWireMessage, WireWriter>? Encode, Decode? Decode);
 
     /// <summary>The control message types, which Hyperion serializes, in order of registration.</summary>
-    public IReadOnlyList<Type> ControlTypes => _control;
+    internal IReadOnlyList<Type> ControlTypes => _control;
 
     /// <summary>Every registered type, with its tag; 0 for a control message.</summary>
     public IEnumerable<(Type Type, byte Tag)> Types => _byType.Values.Select(entry => (entry.Type, entry.Tag));

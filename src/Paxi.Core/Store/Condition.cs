@@ -69,7 +69,7 @@ public sealed record Condition(KeyRange Range, EntryField Field, Relation Relati
     public static Condition ModifiedAt(string key, long revision) =>
         new(KeyRange.Of(key), EntryField.ModRevision, Relation.Equal) { Number = revision };
 
-    /// <summary>The key was created in that revision and still exists.</summary>
+    /// <summary>The key was created in that revision and still exists. With revision 0, it is absent.</summary>
     public static Condition CreatedAt(string key, long revision) =>
         new(KeyRange.Of(key), EntryField.CreateRevision, Relation.Equal) { Number = revision };
 }

@@ -6,7 +6,7 @@ namespace Paxi.Actors.Store;
 /// <summary>
 /// Reads the <see cref="FailureKind"/> from the words that mark it in a replica's result. These markers and those of
 /// <see cref="StoreRefusals"/> are part of the wire format: clients match them, and sessions store results
-/// that must be equal on replicas of different releases. No other code decides by the text of a reply.
+/// that must be equal on replicas of different releases.
 /// </summary>
 internal static class FailureMarkers
 {

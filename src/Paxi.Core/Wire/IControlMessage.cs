@@ -5,7 +5,7 @@ namespace Paxi.Actors.Wire;
 /// travel outside an envelope and are serialized by Hyperion. The type must be plain data and be listed in
 /// <c>KernelMessages.Control</c>, or the receiver rejects it.
 /// </summary>
-public interface IControlMessage;
+internal interface IControlMessage;
 
 /// <summary>
 /// A control-plane message that changes how a replica works. It is accepted from the network only if <c>paxi.admin</c>

@@ -18,7 +18,7 @@ public sealed class ControlMessageTests : IDisposable
     private readonly ActorSystem _system =
         ActorSystem.Create("cold", ConfigurationFactory.ParseString("paxi.admin = on").WithFallback(Reference.Whole));
 
-    public static TheoryData<IControlMessage> Messages =>
+    public static TheoryData<object> Messages =>
     [
         StatusRequest.Instance,
         new ReplicaStatus(Two, ReplicaState.Running, "", []),
@@ -41,7 +41,7 @@ public sealed class ControlMessageTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Messages))]
-    public void Every_message_of_the_list_comes_out_as_it_went_in(IControlMessage message)
+    public void Every_message_of_the_list_comes_out_as_it_went_in(object message)
     {
         if (message is ReplicaStatus { Roles.Count: 0 } status)
         {
