@@ -253,7 +253,8 @@ internal sealed partial class HistoryCsv
         string shown = (field.Length > 60 ? field[..60] + "…" : field).ReplaceLineEndings(" ");
         throw new HistoryException(
             number, $"{name} is '{shown}'; "
-                + $"expected {(HasKeys ? "an integer number of nanoseconds" : "seconds, such as 1.5")}{_separatorHint}");
+                + $"expected {(HasKeys ? "an integer number of nanoseconds" : "seconds, such as 1.5")}"
+                + _separatorHint);
     }
 
     [GeneratedRegex(
