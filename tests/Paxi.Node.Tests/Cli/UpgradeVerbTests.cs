@@ -123,15 +123,15 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     [Theory]
     [InlineData("1.0.0", "Release: 1.0.0.", "1.0.0")]
     [InlineData(Silent, "Release: 1.0.0 at 1.1, 1.2.", null)]
-    [InlineData(null, "Releases differ: 1.0.0 at 1.1, 1.2; unknown at 1.3.\nA replica of an unknown release is older "
-        + "than da70e9b6, so replicas of this release ignore it, as in a network partition. See upgrading.md.",
-        "unknown")]
+    [InlineData(null, "Releases differ: 1.0.0 at 1.1, 1.2; unknown at 1.3.", "unknown")]
     public async Task The_status_shows_each_release(string? last, string line, string? inJson)
     {
         (_releases[0], _releases[1], _releases[2]) = ("1.0.0", "1.0.0", last);
         Answer("paxos", "---");
 
-        Assert.Contains($"\n{line}\n", (await RunAsync("status")).Out, StringComparison.Ordinal);
+        var screen = (await RunAsync("status")).Out;
+        Assert.Contains($"\n{line}\n", screen, StringComparison.Ordinal);
+        Assert.Equal(last is null, screen.Contains("unknown release is older than da70e9b6", StringComparison.Ordinal));
         var replicas = (await RunAsync("status --json")).Json.GetProperty("replicas");
         Assert.Equal(inJson, replicas[2].GetProperty("release").GetString());
     }
