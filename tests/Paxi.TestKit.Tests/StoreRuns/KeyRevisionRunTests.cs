@@ -35,13 +35,13 @@ public sealed class KeyRevisionRunTests
     [Theory]
     [InlineData(KeyBug.DeleteForgetsRevision, KeyRevisionCheck.Title)]
     [InlineData(KeyBug.PlainWriteKeepsRevision, KeyRevisionCheck.Title)]
-    [InlineData(KeyBug.ExpiryIgnoresRenewals, KeyExpiryCheck.Title, 14)]
+    [InlineData(KeyBug.ExpiryIgnoresRenewals, KeyExpiryCheck.Title)]
     [InlineData(KeyBug.RenewedKeysNeverExpire, SimulationRun.KeysExpire)]
-    public void A_planted_bug_is_found(KeyBug bug, string check, int firstSeed = 1) =>
-        Assert.Contains(Runs("wpaxos", bug, firstSeed), report => report.Violation?.Check == check);
+    public void A_planted_bug_is_found(KeyBug bug, string check) =>
+        Assert.Contains(Runs("wpaxos", bug), report => report.Violation?.Check == check);
 
-    private static IEnumerable<RunReport> Runs(string algorithm, KeyBug bug, int firstSeed = 1) =>
-        Enumerable.Range(firstSeed, 10).Select(seed => SimulationRun.Run(
+    private static IEnumerable<RunReport> Runs(string algorithm, KeyBug bug) =>
+        Enumerable.Range(1, 10).Select(seed => SimulationRun.Run(
             ProtocolList.Find(algorithm),
             Small with { Seed = (ulong)seed, WrapStore = store => new PlantedKeyStore(store, bug) }));
 }
