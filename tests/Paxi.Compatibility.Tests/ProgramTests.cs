@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Reflection;
 using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
@@ -74,6 +75,16 @@ public sealed class ProgramTests
     [Fact]
     public void A_program_that_uses_an_internal_type_does_not_compile() => Assert.Contains(
         "CS0122", Assert.Single(Errors([Parse("class C { Paxi.Protocols.Abd.AbdProtocol? _abd; }", "C.cs")])));
+
+    /// <summary>A user's wrapper could not forward such a member, and a mock of the interface would not load.</summary>
+    [Fact]
+    public void No_public_interface_has_an_internal_member() => Assert.Empty(
+        from file in Directory.GetFiles(AppContext.BaseDirectory, "Paxi.*.dll")
+        from type in Assembly.Load(Path.GetFileNameWithoutExtension(file)).ExportedTypes
+        where type.IsInterface
+        from method in type.GetMethods(BindingFlags.NonPublic | BindingFlags.Instance)
+        where method.IsAssembly && method.IsVirtual
+        select $"{type.Name}.{method.Name}");
 
     /// <summary>Files with the same result are compiled together. It is null for a file that is no sample.</summary>
     private static string? ProgramOf(string file) => file.Split('/') switch

@@ -69,7 +69,7 @@ public interface IProtocol
     bool TransfersLeadership => false;
 
     /// <summary>True if the <see cref="ProposerRole"/> answers <see cref="HandOver"/> before an orderly stop.</summary>
-    internal bool HandsOver => TransfersLeadership;
+    bool HandsOver => TransfersLeadership;
 
     /// <summary>
     /// True if a client stays with the replica that it contacted even when another one served the request; false if it
@@ -90,7 +90,7 @@ public interface IProtocol
     /// <summary>
     /// The role that receives a <see cref="CheckpointRequest"/>; null if the journal always has all executed state.
     /// </summary>
-    internal string? CheckpointRole => null;
+    string? CheckpointRole => null;
 
     /// <summary>
     /// Migrates the journal to the epoch's <see cref="Epoch.Generation"/>. Before each start of the roles, the replica
@@ -99,14 +99,17 @@ public interface IProtocol
     /// </summary>
     /// <param name="context">Creates a context without roles, for the settings and an empty state machine.</param>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    internal IReadOnlyList<JournalWrite> PrepareJournal(
+    IReadOnlyList<JournalWrite> PrepareJournal(
         IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
         [];
 
-    /// <summary>Rebuilds the keys that one replica's journal holds, for a backup without a quorum.</summary>
+    /// <summary>
+    /// Rebuilds the keys that one replica's journal holds, for a backup without a quorum. Only Paxi's own classes can
+    /// do that, so a protocol that wraps one of them forwards this call.
+    /// </summary>
     /// <exception cref="Journal.JournalException">The journal is damaged.</exception>
     /// <exception cref="NotSupportedException">The protocol does not implement this.</exception>
-    internal void Replay(JournalReplay replay) => throw new NotSupportedException($"{Name} cannot replay its journal");
+    void Replay(JournalReplay replay) => throw new NotSupportedException($"{Name} cannot replay its journal");
 
     /// <summary>
     /// True if the protocol supports membership changes. Its roles must then work on a non-voter, and send

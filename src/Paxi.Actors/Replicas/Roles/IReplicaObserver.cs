@@ -47,7 +47,7 @@ public interface IReplicaObserver
     void ResultsExpired(ReplicaId replica, long bytes) { }
 
     /// <summary>The replica proposes a sweep, in which this epoch erases the logs of these objects.</summary>
-    internal void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) { }
+    void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) { }
 
     /// <summary>
     /// A role's state may have changed. The simulator keeps the object, and checks the <see cref="ReplicaInvariant"/>s
@@ -108,7 +108,7 @@ public interface IReplicaObserver
     /// </summary>
     /// <param name="attempt">As in <see cref="SlotShare"/>.</param>
     /// <param name="position">The number of transactions that precede it in the attempt.</param>
-    internal void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command) { }
+    void Tried(ReplicaId replica, UInt128 attempt, int position, Batch command) { }
 
     // The following methods are for a protocol without a log (CommandOrder.None).
 

@@ -16,7 +16,7 @@ namespace Paxi.Actors.Replicas;
 /// leader that heard from this replica alone would choose the same values.
 /// </para>
 /// </summary>
-internal sealed class JournalReplay
+public sealed class JournalReplay
 {
     private readonly List<KeyValueStore> _stores = [];
 
@@ -32,34 +32,34 @@ internal sealed class JournalReplay
     }
 
     /// <summary>The journal to read.</summary>
-    public IJournalStore Journal { get; }
+    internal IJournalStore Journal { get; }
 
     /// <summary>The replica and the protocol that wrote the journal.</summary>
-    public JournalIdentity Identity { get; }
+    internal JournalIdentity Identity { get; }
 
     /// <summary>The section <c>paxi</c>: the settings that the journal was written with, and defaults.</summary>
-    public Config Settings { get; }
+    internal Config Settings { get; }
 
     /// <summary>The ID of the cluster; null if the journal has none.</summary>
-    public string? ClusterId { get; }
+    internal string? ClusterId { get; }
 
     /// <summary>The number of executed log entries that the journal does not mark as decided.</summary>
-    public long Undecided { get; set; }
+    internal long Undecided { get; set; }
 
     /// <summary>The number of log entries that were not executed because an entry before them is missing.</summary>
-    public long Skipped { get; set; }
+    internal long Skipped { get; set; }
 
     /// <summary>Whether a log was executed only up to an entry that cannot be read.</summary>
-    public bool HasDamagedEntry { get; internal set; }
+    internal bool HasDamagedEntry { get; set; }
 
     /// <summary>A warning, in full sentences, about other data that a single replica may lack; or null.</summary>
-    public string? Limitation { get; set; }
+    internal string? Limitation { get; set; }
 
     /// <summary>The number of keys that have a value.</summary>
-    public long Count => _stores.Sum(static store => (long)store.Count);
+    internal long Count => _stores.Sum(static store => (long)store.Count);
 
     /// <summary>The revision of the result; 0 for a store without revisions.</summary>
-    public long Revision => _stores is [var only] ? only.Notification.Revision : 0;
+    internal long Revision => _stores is [var only] ? only.Notification.Revision : 0;
 
     /// <summary>The newest epoch in the journal; null if it has none.</summary>
     internal Epoch? Epoch { get; }
@@ -71,7 +71,7 @@ internal sealed class JournalReplay
     /// <summary>Replays a journal. Nothing may write to it during the call.</summary>
     /// <exception cref="JournalException">The journal is damaged, or holds a custom state machine.</exception>
     /// <exception cref="NotSupportedException">The protocol cannot replay its journal.</exception>
-    public static JournalReplay Run(IProtocol protocol, IJournalStore journal, JournalIdentity identity)
+    internal static JournalReplay Run(IProtocol protocol, IJournalStore journal, JournalIdentity identity)
     {
         ArgumentNullException.ThrowIfNull(protocol);
         ArgumentNullException.ThrowIfNull(identity);
@@ -89,10 +89,10 @@ internal sealed class JournalReplay
     }
 
     /// <summary>Creates an empty store that is not part of the result.</summary>
-    public KeyValueStore CreateStore() => new(Settings.GetInt("store.max-versions"));
+    internal KeyValueStore CreateStore() => new(Settings.GetInt("store.max-versions"));
 
     /// <summary>Creates an empty store whose keys are part of the result. No key may be in two of them.</summary>
-    public KeyValueStore AddStore()
+    internal KeyValueStore AddStore()
     {
         _stores.Add(CreateStore());
         return _stores[^1];
@@ -100,7 +100,7 @@ internal sealed class JournalReplay
 
     /// <summary>Adds the result of a protocol that keeps the last write of each key instead of a state.</summary>
     /// <param name="writes">One command for each key; empty for a key that was deleted.</param>
-    public void AddLastWrites(IEnumerable<ReadOnlyMemory<byte>> writes)
+    internal void AddLastWrites(IEnumerable<ReadOnlyMemory<byte>> writes)
     {
         var (store, result) = (AddStore(), new WireWriter());
         store.OrderEachObject();
@@ -112,7 +112,7 @@ internal sealed class JournalReplay
     }
 
     /// <summary>Every key with its newest value, and its lease or 0.</summary>
-    public IEnumerable<(string Key, byte[] Value, long Lease)> Entries() => _stores.SelectMany(static store =>
+    internal IEnumerable<(string Key, byte[] Value, long Lease)> Entries() => _stores.SelectMany(static store =>
         store.Keys().Select(key =>
         {
             var (value, lease) = store.Newest(key);
