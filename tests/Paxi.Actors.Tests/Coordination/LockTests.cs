@@ -8,16 +8,16 @@ namespace Paxi.Actors.Tests.Coordination;
 public sealed class LockTests : IDisposable
 {
     private readonly UnsteadyClient _store = new();
-    private readonly CancellationTokenSource _patience = new(UnsteadyClient.WaitTimeout);
+    private readonly CancellationTokenSource _timeout = new(UnsteadyClient.WaitTimeout);
 
     private IPaxiClient Client => _store;
 
-    private CancellationToken Soon => _patience.Token;
+    private CancellationToken Soon => _timeout.Token;
 
     public void Dispose()
     {
         _store.Dispose();
-        _patience.Dispose();
+        _timeout.Dispose();
     }
 
     [Fact]

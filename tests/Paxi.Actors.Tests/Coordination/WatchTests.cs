@@ -10,12 +10,12 @@ namespace Paxi.Actors.Tests.Coordination;
 public sealed class WatchTests : IDisposable
 {
     private readonly UnsteadyClient _store = new();
-    private readonly CancellationTokenSource _patience = new(UnsteadyClient.WaitTimeout);
+    private readonly CancellationTokenSource _timeout = new(UnsteadyClient.WaitTimeout);
 
     public void Dispose()
     {
         _store.Dispose();
-        _patience.Dispose();
+        _timeout.Dispose();
     }
 
     [Theory]
@@ -113,7 +113,7 @@ public sealed class WatchTests : IDisposable
     public async Task Changes_that_a_late_page_repeats_take_no_room_in_the_buffer()
     {
         var reader = new TotalOrderWatchReader(StoreClient.Of(_store), KeyRange.All, new(), new WatchBounds());
-        var start = new WatchCursor(await reader.BeginAsync(_patience.Token) + 1, 0);
+        var start = new WatchCursor(await reader.BeginAsync(_timeout.Token) + 1, 0);
         for (var puts = 0; puts < 2; puts++)
         {
             _store.Put("k", new string('x', WatchBuffer.MaxBytes / 5 * 2));
@@ -240,7 +240,7 @@ public sealed class WatchTests : IDisposable
             return execute();
         };
         var (changed, newest) = (_store.Put("k"), _store.Put("other"));
-        var compacting = new StoreClient(_store.SendAsync, clock).CompactAsync(newest, _patience.Token);
+        var compacting = new StoreClient(_store.SendAsync, clock).CompactAsync(newest, _timeout.Token);
         await Task.WhenAny(compacting, clock.Set.Task);
 
         poll.SetResult();
@@ -357,7 +357,7 @@ public sealed class WatchTests : IDisposable
 
     private async Task<IAsyncEnumerator<WatchBatch>> BeginAsync(KeyRange range, WatchOptions? options = null)
     {
-        var watch = _store.Client.WatchBatchesAsync(range, options ?? new WatchOptions()).GetAsyncEnumerator(_patience.Token);
+        var watch = _store.Client.WatchBatchesAsync(range, options ?? new WatchOptions()).GetAsyncEnumerator(_timeout.Token);
         Assert.Empty((await NextAsync(watch)).Changes);
         return watch;
     }

@@ -133,16 +133,16 @@ public sealed class ServicesTests
             KeyValuePair.Create(new ReplicaId(1, (ushort)(index + 1)), new Address("akka.tcp", "shop", "127.0.0.1", port))).ToArray();
         using var first = Host(addresses, 0, static () => new CountingMachine());
         using var second = Host(addresses, 1, static () => new CountingMachine());
-        using var astray = Host(addresses, 2, static () => new RefusingMachine());
-        await Task.WhenAll(first.StartAsync(), second.StartAsync(), astray.StartAsync()).WaitAsync(WaitTimeout);
-        await astray.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
+        using var third = Host(addresses, 2, static () => new RefusingMachine());
+        await Task.WhenAll(first.StartAsync(), second.StartAsync(), third.StartAsync()).WaitAsync(WaitTimeout);
+        await third.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
 
         // Its hash differs too, which may be told before the verdict.
-        var report = await UntilAsync(astray.Services, HealthStatus.Unhealthy, saying: "may have diverged");
+        var report = await UntilAsync(third.Services, HealthStatus.Unhealthy, saying: "may have diverged");
         Assert.StartsWith("the state machine may have diverged (rejected", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
-        await astray.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(3));
+        await third.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(3));
         await UntilAsync(first.Services, HealthStatus.Healthy);
-        await Task.WhenAll(first.StopAsync(), second.StopAsync(), astray.StopAsync()).WaitAsync(WaitTimeout);
+        await Task.WhenAll(first.StopAsync(), second.StopAsync(), third.StopAsync()).WaitAsync(WaitTimeout);
     }
 
     [Fact]
@@ -169,20 +169,20 @@ public sealed class ServicesTests
         metering.Start();
         using var first = Host(addresses, 0, static () => new CountingMachine());
         using var second = Host(addresses, 1, static () => new CountingMachine());
-        using var astray = Host(addresses, 2, static () =>
+        using var third = Host(addresses, 2, static () =>
         {
             var machine = new CountingMachine();
             machine.Execute(CountingMachine.Add(1), new System.Buffers.ArrayBufferWriter<byte>());
             return machine;
         });
-        await Task.WhenAll(first.StartAsync(), second.StartAsync(), astray.StartAsync()).WaitAsync(WaitTimeout);
+        await Task.WhenAll(first.StartAsync(), second.StartAsync(), third.StartAsync()).WaitAsync(WaitTimeout);
         await first.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
 
         await counted.Task.WaitAsync(WaitTimeout);
         var report = await UntilAsync(first.Services, HealthStatus.Degraded);
         Assert.StartsWith("the state machine differs from that of 1.3 in", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
-        await UntilAsync(astray.Services, HealthStatus.Unhealthy);
-        await Task.WhenAll(first.StopAsync(), second.StopAsync(), astray.StopAsync()).WaitAsync(WaitTimeout);
+        await UntilAsync(third.Services, HealthStatus.Unhealthy);
+        await Task.WhenAll(first.StopAsync(), second.StopAsync(), third.StopAsync()).WaitAsync(WaitTimeout);
     }
 
     [Fact]
@@ -270,7 +270,7 @@ public sealed class ServicesTests
             report => report.Status == status && (saying is null
                 || report.Entries["paxi-replica"].Description!.Contains(saying, StringComparison.Ordinal)));
 
-    /// <summary>Knows no command and reads no snapshot, so it stays astray.</summary>
+    /// <summary>Knows no command and reads no snapshot, so it stays third.</summary>
     private sealed class RefusingMachine : IStateMachine
     {
         public void Execute(ReadOnlySpan<byte> command, System.Buffers.IBufferWriter<byte> result) =>

@@ -86,10 +86,10 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         using var stranger = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await stranger.ConnectAsync(new IPEndPoint(IPAddress.Loopback, address.Port!.Value));
         await stranger.SendAsync(bytes);
-        using var patience = new CancellationTokenSource(WaitTimeout);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         try
         {
-            while (await stranger.ReceiveAsync(new byte[1024], patience.Token) > 0)
+            while (await stranger.ReceiveAsync(new byte[1024], timeout.Token) > 0)
             {
             }
         }
@@ -326,11 +326,11 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
 
     private static async Task ReadAsync(Socket socket, long bytes)
     {
-        using var patience = new CancellationTokenSource(WaitTimeout);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         var buffer = new byte[1 << 16];
         while (bytes > 0)
         {
-            var read = await socket.ReceiveAsync(buffer.AsMemory(0, (int)Math.Min(buffer.Length, bytes)), patience.Token);
+            var read = await socket.ReceiveAsync(buffer.AsMemory(0, (int)Math.Min(buffer.Length, bytes)), timeout.Token);
             Assert.NotEqual(0, read);
             bytes -= read;
         }

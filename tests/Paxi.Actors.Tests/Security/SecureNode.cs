@@ -157,13 +157,13 @@ internal sealed class RawPeer(Stream stream) : IDisposable
     /// <summary>Null at the end.</summary>
     public async Task<byte[]?> ReadAsync()
     {
-        using var patience = new CancellationTokenSource(SecureNode.WaitTimeout);
+        using var timeout = new CancellationTokenSource(SecureNode.WaitTimeout);
         try
         {
             var header = new byte[FrameReader.HeaderBytes];
-            await stream.ReadExactlyAsync(header, patience.Token);
+            await stream.ReadExactlyAsync(header, timeout.Token);
             var frame = new byte[BitConverter.ToInt32(header)];
-            await stream.ReadExactlyAsync(frame, patience.Token);
+            await stream.ReadExactlyAsync(frame, timeout.Token);
             return frame;
         }
         catch (Exception end) when (end is IOException or System.Security.Authentication.AuthenticationException)

@@ -139,11 +139,11 @@ public sealed class TlsTests : IDisposable
     {
         await using var node = new SecureNode(_authority.Issue("a")).WithReplica();
         await using var client = node.Connect(_authority.Issue("old", isExpired: true));
-        using var patience = new CancellationTokenSource(SecureNode.WaitTimeout);
+        using var timeout = new CancellationTokenSource(SecureNode.WaitTimeout);
         Reply reply;
         do
         {
-            patience.Token.ThrowIfCancellationRequested();
+            timeout.Token.ThrowIfCancellationRequested();
             reply = await client.SendAsync(new Set("k", new byte[1]) { Timeout = TimeSpan.FromMilliseconds(200) });
             Assert.Equal(Outcome.Failed, reply.Outcome);
         }

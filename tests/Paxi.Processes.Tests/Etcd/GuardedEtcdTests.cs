@@ -44,11 +44,11 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
             }
             """);
         _replica = PaxiProcess.Start("up", "--config", file, "--etcd-port", $"{_ports[1]}");
-        using var patience = new CancellationTokenSource(WaitTimeout);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         while (!_replica.Output.Contains($"clients of etcd are served at {Endpoint}"))
         {
             Assert.False(_replica.HasExited, string.Join('\n', _replica.Errors));
-            await Task.Delay(25, patience.Token);
+            await Task.Delay(25, timeout.Token);
         }
     }
 

@@ -140,7 +140,7 @@ public sealed class FaultSamplingTests
 
     /// <summary>
     /// In about half of the runs in which the members change: some are out of reach for longer than the voters'
-    /// patience.
+    /// timeout.
     /// </summary>
     [Fact]
     public void Some_runs_remove_unreachable_voters()
