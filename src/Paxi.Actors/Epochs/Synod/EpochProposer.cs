@@ -34,8 +34,10 @@ internal sealed class EpochProposer(
 
         _highestBallot = Ballot.Max(_highestBallot, acceptor.Vote.Promised).Next(state.Self);
 
-        // ClusterBootstrap.cs explains why the first epoch needs every voter.
-        var quorums = state.IsNew ? QuorumSystem.All(state.Current.Voters) : state.Majority;
+        // ClusterBootstrap.cs explains why the first epoch needs every voter in both phases.
+        var quorums = state.IsNew
+            ? QuorumSystem.Of(state.Current.Voters, phase1: QuorumRule.All, phase2: QuorumRule.All)
+            : state.Majority;
         _proposal = new EpochProposal(_highestBallot, wanted, quorums);
         host.Send(state.Current.Members, new EpochPrepare(state.Self, wanted.Number, _highestBallot));
 

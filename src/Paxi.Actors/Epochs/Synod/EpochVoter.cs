@@ -16,6 +16,13 @@ internal sealed class EpochVoter(
 
     public void OnPrepare(EpochPrepare prepare)
     {
+        // A founder that has lost its disk repeats its ballots, with another epoch. Each ballot must have one epoch.
+        // The first epoch needs every promise, so giving each only once forces the founder to a higher ballot.
+        if (bootstrap.MayVote && prepare.Ballot == acceptor.Vote.Promised)
+        {
+            return;
+        }
+
         if (MayVote(prepare.From, prepare.Number, prepare.Ballot))
         {
             ReplyWhenDurable(prepare.From, acceptor.Promise(prepare.Ballot));
