@@ -86,7 +86,7 @@ public sealed class PaxiOptions : PaxiClientOptions
     public Func<IStateMachine>? StateMachine { get; init; }
 
     /// <summary>
-    /// Whether the replica joins a running cluster, like <c>paxi server --join</c>. It is then no initial voter. If it
+    /// Whether the replica joins a running cluster, like <c>paxi server --join</c>. It cannot bootstrap one. If it
     /// starts without a vote, because its ID is new, it was removed or it has lost its journal, it asks for one.
     /// </summary>
     /// <remarks>

@@ -110,6 +110,7 @@ internal sealed class ReplicaHost : IReplicaObserver
     {
         Self = _self.Id,
         FirstEpoch = _plan.Reported!,
+        HasFoundCluster = _plan.Reported is not null,
         Joins = _plan.Decision.AsksForVote,
         HostAsksForVote = _plan.Decision.AsksForVote,
         AnnouncesMove = _plan.Decision.AnnouncesMove,

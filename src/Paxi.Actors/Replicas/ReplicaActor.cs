@@ -377,7 +377,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
         {
             { Wait: StartupWait.ClusterIds } =>
                 "is asking the other replicas in its configuration for their cluster ID",
-            { FirstStart.Founds: true } when _start.HowToBootstrap is { } how =>
+            { FirstStart.Role: BootstrapRole.Proposer } when _start.HowToBootstrap is { } how =>
                 ClusterBootstrap.Advice(_start.Self, how),
             _ => "waits to learn whether it has voted before; a majority of the voters must be reachable",
         }));

@@ -42,10 +42,13 @@ internal sealed record ReplicaStart
 
     /// <summary>
     /// Whether a replica with an empty journal joins the running cluster that <see cref="FirstEpoch"/> describes,
-    /// instead of bootstrapping one. If it is a voter there whose journal is lost, it asks to vote with the new
+    /// instead of proposing a new one. If it is a voter there whose journal is lost, it asks to vote with the new
     /// journal. A replica whose journal is in memory asks for that even without this option.
     /// </summary>
     public bool Joins { get; init; }
+
+    /// <summary>Whether a cluster has reported <see cref="FirstEpoch"/>. The replica then votes for no other.</summary>
+    internal bool HasFoundCluster { get; init; }
 
     /// <summary>
     /// Whether the host asks for a missing vote, so that being listed in <see cref="FirstEpoch"/> starts no request.

@@ -31,6 +31,9 @@ internal sealed record StartupInputs(ReplicaId Self, Epoch FirstEpoch, Immutable
     /// <summary>See <see cref="ReplicaStart.Joins"/>.</summary>
     public bool Joins { get; init; }
 
+    /// <summary>See <see cref="ReplicaStart.HasFoundCluster"/>.</summary>
+    public bool HasFoundCluster { get; init; }
+
     /// <summary>Whether the journal is in memory, so that every restart of the process loses it.</summary>
     public bool IsVolatile { get; init; }
 
@@ -46,6 +49,7 @@ internal sealed record StartupInputs(ReplicaId Self, Epoch FirstEpoch, Immutable
     public static StartupInputs Read(ReplicaStart start) => new(start.Self, start.FirstEpoch, start.Quorums.Members)
     {
         Joins = start.Joins,
+        HasFoundCluster = start.HasFoundCluster,
         IsVolatile = start.Store.IsVolatile,
         ReplacesLostJournal = start.ReplacesLostJournal,
         Stored = EpochJournal.Find(start.Store),
@@ -67,8 +71,7 @@ internal sealed record Startup(Epoch Epoch, StartupWait Wait, FirstStart? FirstS
         if (inputs.Stored is null || (isMember && !epoch.ListsJournal(self, inputs.JournalId)))
         {
             var first = new FirstStart(
-                Founds: inputs.Stored is null && !inputs.Joins && isConfiguredVoter,
-                Asks: inputs.Joins || inputs.IsVolatile || inputs.ReplacesLostJournal);
+                RoleInBootstrap(inputs), Asks: inputs.Joins || inputs.IsVolatile || inputs.ReplacesLostJournal);
             return new Startup(epoch, StartupWait.Admission, first, first.Asks && epoch.Voters.Contains(self));
         }
 
@@ -80,5 +83,15 @@ internal sealed record Startup(Epoch Epoch, StartupWait Wait, FirstStart? FirstS
         var resumesReplacement = inputs.Joins && !isMember && isConfiguredVoter;
         return new Startup(
             epoch, hasUnknownPeers ? StartupWait.ClusterIds : StartupWait.None, FirstStart: null, resumesReplacement);
+    }
+
+    private static BootstrapRole RoleInBootstrap(StartupInputs inputs)
+    {
+        if (inputs.Stored is not null || inputs.HasFoundCluster || !inputs.FirstEpoch.Voters.Contains(inputs.Self))
+        {
+            return BootstrapRole.None;
+        }
+
+        return inputs.Joins ? BootstrapRole.Voter : BootstrapRole.Proposer;
     }
 }

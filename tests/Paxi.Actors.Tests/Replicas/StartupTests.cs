@@ -8,19 +8,26 @@ namespace Paxi.Actors.Tests.Replicas;
 public sealed class StartupTests
 {
     [Theory]
-    [InlineData("123", false, false, true, false, false)]
-    [InlineData("123", true, false, false, true, true)]
-    [InlineData("123", false, true, true, true, true)]
-    [InlineData("23", false, false, false, false, false)]
-    [InlineData("23", true, false, false, true, false)]
+    [InlineData("123", false, false, "Proposer", false, false)]
+    [InlineData("123", true, false, "Voter", true, true)]
+    [InlineData("123", false, true, "Proposer", true, true)]
+    [InlineData("23", false, false, "None", false, false)]
+    [InlineData("23", true, false, "None", true, false)]
     public void An_empty_journal_waits_for_admission(
-        string configured, bool joins, bool isVolatile, bool bootstraps, bool asks, bool asksAtOnce)
+        string configured, bool joins, bool isVolatile, string role, bool asks, bool asksAtOnce)
     {
         var facts = Facts(configured) with { Joins = joins, IsVolatile = isVolatile };
+        var first = new FirstStart(Enum.Parse<BootstrapRole>(role), asks);
 
-        Assert.Equal(
-            new Startup(facts.FirstEpoch, StartupWait.Admission, new FirstStart(bootstraps, asks), asksAtOnce),
-            Startup.Decide(facts));
+        Assert.Equal(new Startup(facts.FirstEpoch, StartupWait.Admission, first, asksAtOnce), Startup.Decide(facts));
+    }
+
+    [Fact]
+    public void An_empty_replica_that_has_found_a_cluster_votes_for_no_new_one()
+    {
+        var startup = Startup.Decide(Facts("123") with { Joins = true, HasFoundCluster = true });
+
+        Assert.Equal(BootstrapRole.None, startup.FirstStart!.Role);
     }
 
     [Theory]
@@ -31,7 +38,7 @@ public sealed class StartupTests
         var stored = Stored("123", withJournals: "123");
 
         Assert.Equal(
-            new Startup(stored, StartupWait.Admission, new FirstStart(Founds: false, joins), AsksForVote: joins),
+            new Startup(stored, StartupWait.Admission, new FirstStart(BootstrapRole.None, joins), AsksForVote: joins),
             Startup.Decide(Facts("123") with { Stored = stored, JournalId = 9, Joins = joins }));
     }
 

@@ -1,3 +1,5 @@
+using Paxi.Actors.Replicas;
+
 namespace Paxi.Actors.Epochs;
 
 // Creating a cluster.
@@ -11,6 +13,12 @@ namespace Paxi.Actors.Epochs;
 // all founders, a decided epoch has a vote on every disk. While one of those disks survives, any later attempt either
 // finds that vote and completes the same epoch, or gets no promise because that founder is already in the cluster.
 // So concurrent, interrupted and repeated requests create one cluster. BootstrapTests simulates these cases.
+//
+// A founder may lose its disk during the creation, and be restarted to join. Its operator cannot know whether the
+// cluster exists, and the others cannot continue without it. So a founder that is to join, and knows of no cluster,
+// votes like the others, although it never proposes. The links accept only peers with the same list of voters, so a
+// decision shows that no voter on its own list was in a cluster. It votes with its new journal. If the epoch lists its
+// old one, it gets no vote in that epoch, and is replaced like any voter that has lost its journal.
 
 /// <summary>Decides when a replica whose journal has no epoch may propose the first one, or vote for it.</summary>
 internal sealed class ClusterBootstrap(
@@ -26,7 +34,11 @@ internal sealed class ClusterBootstrap(
     private bool _isRequested;
 
     /// <summary>Whether this replica is a founder that knows of no cluster.</summary>
-    public bool MayVote => state.FirstStart is { Founds: true } && state.Past is null && journal.IsDurable;
+    public bool MayVote => Role != BootstrapRole.None && state.Past is null && journal.IsDurable;
+
+    private bool MayPropose => MayVote && Role == BootstrapRole.Proposer;
+
+    private BootstrapRole Role => state.FirstStart?.Role ?? BootstrapRole.None;
 
     private IEnumerable<ReplicaId> Missing => state.Current.Voters.Where(
         voter => voter != state.Self && (journals.JournalOf(voter) == 0 || peers.NumberOf(voter) != 0));
@@ -63,9 +75,10 @@ internal sealed class ClusterBootstrap(
             return BootstrapAnswer.Exists(known.Identity?.Id ?? 0, known) with { IsOutside = true };
         }
 
-        if (state.FirstStart is not { Founds: true })
+        if (Role != BootstrapRole.Proposer)
         {
-            return new(BootstrapState.Waiting, $"{state.Self} was started to join a cluster, so it creates none");
+            return new(BootstrapState.Waiting, $"{state.Self} was started to join a cluster, so it creates none. "
+                + "For a new cluster, ask an initial voter that was not started to join");
         }
 
         if (!journal.IsDurable)
@@ -80,14 +93,14 @@ internal sealed class ClusterBootstrap(
 
         _isRequested = true;
         return new(BootstrapState.Proposed, $"not all of {string.Join(", ", state.Current.Voters)} have voted for the "
-            + "new cluster; each must keep running, and none may have been started to join a cluster");
+            + "new cluster; each must keep running, and none may know of another cluster");
     }
 
     /// <summary>Checks whether to propose the first epoch. Otherwise it reports why the replica waits.</summary>
     /// <returns>The voter that should propose first; null if none should.</returns>
     public ReplicaId? Check()
     {
-        if (!MayVote)
+        if (!MayPropose)
         {
             return null;
         }
@@ -116,7 +129,7 @@ internal sealed class ClusterBootstrap(
     /// <summary>The first epoch; null if a cluster exists or a founder is missing.</summary>
     public Epoch? FirstEpoch()
     {
-        if (!MayVote || Missing.Any())
+        if (!MayPropose || Missing.Any())
         {
             return null;
         }

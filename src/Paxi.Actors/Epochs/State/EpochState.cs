@@ -94,5 +94,5 @@ internal sealed class EpochState : IEpochState
     public void NotePast(Epoch epoch) => Past = epoch;
 
     /// <summary>Makes the replica new again, because another journal has taken over its vote.</summary>
-    public void LoseVote(bool requestsVote) => FirstStart = new FirstStart(Founds: false, Asks: requestsVote);
+    public void LoseVote(bool requestsVote) => FirstStart = new FirstStart(BootstrapRole.None, Asks: requestsVote);
 }

@@ -44,7 +44,7 @@ public abstract class EpochComponentSpec
     /// <summary>Starts with a journal that holds no epoch, and with A, B and C in the configuration.</summary>
     /// <param name="journal">The ID of the journal; 0 if it has none yet.</param>
     internal void StartNew(EpochOptions? options = null, ulong journal = 99) =>
-        Start(options, new Epoch(1, [A, B, C]), new FirstStart(Founds: true, Asks: true), journal);
+        Start(options, new Epoch(1, [A, B, C]), new FirstStart(BootstrapRole.Proposer, Asks: true), journal);
 
     /// <summary>A peer proves that it is alive and synced in the current epoch.</summary>
     internal void Hear(ReplicaId peer, params ReplicaId[] missed) =>
