@@ -94,10 +94,10 @@ public abstract class ObjectStates
     public abstract void WriteObject(ObjectKey key, IBufferWriter<byte> state);
 
     /// <summary>
-    /// Reduces a state that <see cref="WriteObject"/> wrote to what can affect the outcome of a transaction. Old
-    /// versions never do, and only the first object's sessions do.
+    /// Reduces a state that <see cref="WriteObject"/> wrote to what counts towards the size of a transaction, which
+    /// excludes old versions and sessions.
     /// </summary>
-    internal virtual ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state, bool keepsSessions) => state;
+    internal virtual ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state) => state;
 
     /// <summary>Replaces the object's state and sessions by what <see cref="WriteObject"/> wrote.</summary>
     /// <exception cref="Wire.WireFormatException">

@@ -171,13 +171,13 @@ internal sealed class ReplicatedObjects : ObjectStates
         state.Write(_writer.WrittenSpan);
     }
 
-    internal override ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state, bool keepsSessions)
+    internal override ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state)
     {
         var (content, version) = ObjectStateCodec.Verify(state);
         var reader = new WireReader(content);
-        var sessions = ObjectSessions.Read(ref reader, _sessions.MaxSessions);
+        _ = ObjectSessions.Read(ref reader, _sessions.MaxSessions);
         _writer.Clear();
-        (keepsSessions ? sessions : new ObjectSessions(_sessions.MaxSessions)).Write(_writer.Buffer);
+        new ObjectSessions(_sessions.MaxSessions).Write(_writer.Buffer);
 
         var machineBytes = reader.Raw(reader.Remaining);
         var versions = VersionsIn(machineBytes);

@@ -43,7 +43,8 @@ internal static class ExecutedLogFold
 
         return
         [
-            .. replay.Objects.Values.Select(last => WPaxosJournal.State(last.Place, states, last.Tie)),
+            .. replay.Objects.Values.Select(last => WPaxosJournal.State(
+                last.Place, states, new StateHeader(last.Tie, replay.Receipts.Of(last.Place.Object)))),
             JournalLogs.Cut(JournalLogs.ExecutedLogTable, first.Number, end),
         ];
     }

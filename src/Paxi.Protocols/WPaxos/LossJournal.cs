@@ -181,7 +181,7 @@ internal sealed class LossJournal
         // After a change of the rules, an object that is not rewritten may still wait for this commit.
         var (last, tie) = rebuilt;
         var isAwaited = tie is { Kind: ShareKind.Commit } && !tie.Objects().All(_loss.Restores);
-        _writes.Add(WPaxosJournal.State(last, _states, isAwaited ? tie : null));
+        _writes.Add(WPaxosJournal.State(last, _states, new StateHeader(isAwaited ? tie : null, [])));
         _bytes += _writes[^1].Value.Length;
     }
 

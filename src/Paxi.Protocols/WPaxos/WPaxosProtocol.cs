@@ -139,7 +139,7 @@ internal sealed class WPaxosProtocol : IProtocol
     /// <summary>The objects of a custom state machine are never erased.</summary>
     private WPaxosOptions OptionsOf(ReplicaContext context)
     {
-        var options = WPaxosOptions.Create(context.Settings);
+        var options = WPaxosOptions.Create(context.Settings) with { HasLevels = Promises.PlacementRules };
         return Sweeps && context.HasKeyValueStore ? options : options with { Reclaims = false };
     }
 

@@ -32,7 +32,7 @@ internal sealed class TransactionBytesCheck : Check
 
         var (slots, bytes, largest, isCommitted) = _attempts.GetValueOrDefault(share.Attempt);
         (slots, bytes, largest) = (slots + 1, bytes + share.Bytes, Math.Max(largest, share.Bytes));
-        isCommitted |= share.Kind == SlotShareKind.Commit;
+        isCommitted |= share.Kind is SlotShareKind.Commit or SlotShareKind.Part;
         _attempts[share.Attempt] = (slots, bytes, largest, isCommitted);
         if (isCommitted && bytes > ((long)Copies * largest) + (slots * BytesPerSlot))
         {

@@ -28,11 +28,6 @@ internal static class TransactionBugs
         OfThree("home freed before all are released", "who settles a committed transaction releases its first held object only",
             "a coordinator that forgets a transaction before all have its outcome (Mohan, Lindsay and Obermarck, Transaction Management in R*, 1986)",
             static (right, context) => Props.Create(() => new ShortSighted(right, context))),
-        OfThree("hold with the state from before", "a brief hold does not have what the transaction makes of its object",
-            "a redo record that is taken before the update", static (right, context) => Props.Create(() => new Untried(right, context))) with
-        {
-            Options = Runs.Busy with { Level = 5 },
-        },
         OfThree("recovered votes that know too much", "every vote that phase 1 finds is taken to know that the slot before it is decided",
             "the simplest way to recover transactions together",
             Seams.Hands(static context => context.Sending(static (_, message) => KnowAll(message))), WPaxosRoles.Acceptor) with
@@ -75,7 +70,6 @@ internal static class TransactionBugs
 
         protected override void OnReceive(object message) => Pass(message switch
         {
-            StatesQuery query when _random.Next(4) == 0 => query with { MaxBytes = 0 },
             GroupQuery query when _random.Next(4) == 0 => query with { MaxBytes = 0 },
             _ => message,
         });
@@ -124,12 +118,5 @@ internal static class TransactionBugs
                     break;
             }
         }
-    }
-
-    /// <summary>Tries nothing in place of the command.</summary>
-    private sealed class Untried(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
-    {
-        protected override void OnReceive(object message) =>
-            Pass(message is StatesQuery { Tried: not null } query ? query with { Tried = Batch.NoOp } : message);
     }
 }

@@ -80,12 +80,6 @@ internal static class WPaxosEdgeBugs
             Plans = ManyTransactions,
             Plants = Acceptor(Seams.Hands(WithoutLastCommits)),
         },
-        OfThree("every hold with all states", "no hold is brief: a transaction over k objects costs k times their states", Released) with
-        {
-            Checks = [TransactionBytes],
-            Plans = ManyTransactions,
-            Plants = Learner((right, context) => Props.Create(() => new Untried(right, context))),
-        },
         OfThree("voter with an empty disk", "a replica that comes back without its promises, votes and states votes at once", Released) with
         {
             Checks = [Promises, OneLeader, .. LostCommand],
@@ -141,11 +135,6 @@ internal static class WPaxosEdgeBugs
             .Select(static votes => votes.Last()).Where(static vote => vote.Share?.Kind == ShareKind.Commit)
             .Select(static vote => WPaxosJournal.Vote(vote).Key).ToList();
         return context.Without((table, key) => table == WPaxosJournal.VoteTable && lost.Exists(other => other.Span.SequenceEqual(key)));
-    }
-
-    private sealed class Untried(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
-    {
-        protected override void OnReceive(object message) => Pass(message is StatesQuery query ? query with { Tried = null } : message);
     }
 
     /// <summary>Coordinators ask without a slot, as after each pause of a settlement.</summary>

@@ -242,7 +242,8 @@ public sealed class AcceptLossTests
         foreach (var node in zones.Cluster.Nodes.Where(static node => node.IsUp))
         {
             node.Crash();
-            node.Disk.Store(WPaxosJournal.State(tied, empty, new Share(kind, new(1, 1), places, Batch.NoOp, [])));
+            node.Disk.Store(WPaxosJournal.State(tied, empty,
+                new StateHeader(new Share(kind, new(1, 1), places, Batch.NoOp, []), [])));
             node.Start();
         }
 

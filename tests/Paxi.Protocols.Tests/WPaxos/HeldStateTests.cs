@@ -50,7 +50,7 @@ public sealed class HeldStateTests : ReplicaSpec
         Proposal[] decided = [new(Slot(1), Block(1, new Set("k", new byte[1 << 20]))), new(Slot(2), Batch.NoOp, hold)];
         Tell(new ExecuteDecided(decided, IsOwn: false));
         var parts = Request(after: 0);
-        Assert.Equal([true, false], parts.Select(static part => part.IsTie));
+        Assert.Equal([true, false], parts.Select(static part => part.IsHeader));
         Assert.All(parts, static part => Assert.InRange(part.SizeHint, 0, WPaxosWire.MaxPartBytes));
 
         // Neither a part of another slot nor a duplicate completes the state.

@@ -165,15 +165,6 @@ public abstract class OwnersSpec : ReplicaSpec
                 var place = _executed.GetValueOrDefault(query.Object);
                 sender.Tell(new TieKnown(query.Object, Math.Max(place.Slot, Known.Decided), place.Tie));
                 break;
-            case StatesQuery query:
-                var states = query.Places.Select(place =>
-                {
-                    var state = new TransactionState(StateOf(place.Object), StateOf(place.Object));
-                    return query.Tried is null ? state : state with { After = StateAfter(place.Object) };
-                }).ToList();
-                var fits = states.Sum(static state => state.Input.Length) <= query.MaxBytes;
-                sender.Tell(new StatesKnown(query.Number, fits ? states : [], fits ? null : "too large"));
-                break;
             case ExecuteDecided learn:
                 foreach (var proposal in learn.Proposals)
                 {

@@ -92,7 +92,7 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
     private void Give(ReplicaId from, string key, long slot)
     {
         var writer = new WireWriter();
-        WPaxosWire.WriteTied(new ObjectKey(key), _states, null, writer);
+        WPaxosWire.WriteWithHeader(new ObjectKey(key), _states, new StateHeader(null, []), writer);
         Receive(new ObjectState(from, At(key, slot), writer.WrittenMemory));
     }
 }

@@ -88,12 +88,12 @@ public sealed class StoredFormatTests
         var states = new ReplicatedObjects(store, new SessionLimits());
         store.ReadObject(key, Bytes("02 0162 0161"));
 
-        var hold = WPaxosWire.ReadTie(bytes).Tie!;
+        var hold = WPaxosWire.ReadHeader(bytes).Header.Tie!;
         states.ApplyChange(key, Assert.Single(hold.States));
 
         var (state, tied) = (new WireWriter(), new WireWriter());
         store.WriteObject(key, state.Buffer);
-        WPaxosWire.WriteTied(key, states, hold, tied);
+        WPaxosWire.WriteWithHeader(key, states, new StateHeader(hold, []), tied);
         Assert.Equal(Bytes("02 026e77 0162"), state.ToArray());
         Assert.Equal(1, states.SessionCount(key));
         Assert.Equal(bytes, tied.ToArray()[..bytes.Length]);

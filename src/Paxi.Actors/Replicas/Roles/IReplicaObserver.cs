@@ -185,6 +185,9 @@ public enum SlotShareKind : byte
 
     /// <summary>Ends the transaction without any effect. No hold precedes this record.</summary>
     Refusal,
+
+    /// <summary>This log's changes. They are decided together with the transaction's parts in its other logs.</summary>
+    Part = 8,
 }
 
 /// <summary>A transaction record ("share") in a slot, as reported to an observer.</summary>

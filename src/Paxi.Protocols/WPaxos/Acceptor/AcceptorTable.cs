@@ -105,7 +105,7 @@ internal sealed class AcceptorTable
         }
     }
 
-    /// <summary>Lists the votes for the transaction records that lock an object: prepares and commits.</summary>
+    /// <summary>Lists the votes whose outcome depends on other objects: parts, holds and commits.</summary>
     public List<Proposal> TyingVotes()
     {
         var tying = new List<Proposal>();
@@ -113,7 +113,7 @@ internal sealed class AcceptorTable
         {
             for (var index = 0; index < votes.Count; index++)
             {
-                if (votes[index].Proposal is { Share.Ties: true } proposal)
+                if (votes[index].Proposal is { Share.NeedsOtherLogs: true } proposal)
                 {
                     tying.Add(proposal);
                 }

@@ -21,8 +21,8 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 /// <param name="self">The learner, which passes the journal's answers to <see cref="OnPersisted"/>.</param>
 internal sealed class Checkpointer(
-    ReplicaContext context, WPaxosOptions options, LearnerTable table, ObjectStates states, Ties ties, ExecutedLog log,
-    IActorRef self)
+    ReplicaContext context, WPaxosOptions options, LearnerTable table, ObjectStates states, Ties ties,
+    Receipts receipts, ExecutedLog log, IActorRef self)
 {
     /// <summary>Only one slice of this many objects is written at a time, so that votes are not starved.</summary>
     private const int MaxPerSlice = 512;
@@ -338,7 +338,8 @@ internal sealed class Checkpointer(
         context.Journal.Tell(new Persist(writes, _writing), self);
     }
 
-    private JournalWrite CheckpointAt(Place place) => WPaxosJournal.State(place, states, ties.Of(place.Object));
+    private JournalWrite CheckpointAt(Place place) =>
+        WPaxosJournal.State(place, states, new StateHeader(ties.Of(place.Object), receipts.Of(place.Object)));
 
     /// <summary>Takes the states of the objects that have been dirty longest, and marks those objects clean.</summary>
     private (List<Place> Places, List<JournalWrite> Writes) TakeDirty(int max)

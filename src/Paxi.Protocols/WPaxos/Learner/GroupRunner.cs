@@ -5,7 +5,7 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Executes a group of transactions as a dry run, and reports their changes and results. It stops at the first one that
-/// does not fit, so that a large transaction fails no other one. See "Groups" in WPaxosMessages.cs.
+/// does not fit, so that a large transaction fails no other one. See "Transactions" in WPaxosMessages.cs.
 /// </summary>
 internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, SlotExecutor executor)
 {
@@ -26,7 +26,7 @@ internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, S
         {
             if (!saved.TrySave(keys, query.MaxBytes))
             {
-                tried.Refusal = tried.Count == 0 ? StateReader.ExplainLargeValues(query.MaxBytes) : null;
+                tried.Refusal = tried.Count == 0 ? ExplainLargeValues(query.MaxBytes) : null;
                 break;
             }
 
@@ -51,6 +51,9 @@ internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, S
         return tried;
     }
 
+    private static string ExplainLargeValues(int maxBytes) => "the objects of the transaction are too large together; "
+        + $"their current values may total {maxBytes >> 20} MiB, so use fewer in one transaction";
+
     /// <summary>The states from before the dry run, of only those objects that it has reached.</summary>
     private sealed class SavedStates(ObjectStates states, SlotExecutor executor)
     {
@@ -66,7 +69,7 @@ internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, S
                 var state = executor.StateOf(key);
                 _before.TryAdd(key, state);
                 CopiedBytes += state.Length;
-                maxValueBytes -= states.ToTransactionInput(state, keepsSessions: false).Length;
+                maxValueBytes -= states.ToTransactionInput(state).Length;
                 if (maxValueBytes < 0)
                 {
                     return false;

@@ -26,8 +26,9 @@ namespace Paxi.Protocols.WPaxos;
 /// ObjectResults   expires the results that are kept for retries
 /// KeyTrimmer      finds the keys that have too many old versions
 /// Ties            tracks the objects that transactions have locked
+/// ReceiptCleanup  finds the receipts of transactions that may be dropped
 /// LearnerCatchUp  fetches an object's state from a peer if slots are missing
-/// StateReader     serializes states for such peers, and for transactions
+/// StateReader     serializes states for such peers, and runs the dry runs of transactions
 /// TableComparer   finds missing slots by comparing the table with a peer's
 /// RecentObjects   lists the last executed objects, which spares a peer that comparison
 /// IdleSessions    finds the sessions that keys may forget
@@ -60,6 +61,8 @@ internal sealed class LearnerActor : RoleActor
     private readonly ObjectResults _results;
     private readonly KeyTrimmer _trimmer;
     private readonly Ties _ties;
+    private readonly Receipts _receipts;
+    private readonly ReceiptCleanup _cleanup;
     private readonly BackupRecorder _backups;
     private readonly LearnerPause _pause;
     private readonly LearnerSweep _sweep;
@@ -90,18 +93,20 @@ internal sealed class LearnerActor : RoleActor
             : new RecentObjects(context, _table);
         var recovered = new RecoveredVotes(context, options, _table);
         _ties = new Ties(context, options, _table, this, clock);
+        _receipts = retained?.Receipts ?? new Receipts();
+        _cleanup = new ReceiptCleanup(context, options, _table, _receipts);
         _log = retained?.Log ?? new ExecutedLog(options, _table);
-        _checkpointer = new Checkpointer(context, options, _table, states, _ties, _log, Self);
+        _checkpointer = new Checkpointer(context, options, _table, states, _ties, _receipts, _log, Self);
         _results = new ObjectResults(context, options, states, _checkpointer, this, clock, retained?.Expiry);
         var dead = retained?.DeadKeys ?? new DeadKeys(options, states);
         _idleSessions = retained?.Idle ?? new IdleSessions(options, states);
-        _sweep = new LearnerSweep(context, states, _table, _ties, dead, _idleSessions);
+        _sweep = new LearnerSweep(context, states, _table, _ties, _receipts, dead, _idleSessions);
         _catchUp = new LearnerCatchUp(options, _table, fetch, bulk, _comparer, this, Tick.Instance, clock);
-        _states = new LearnerStates(context, _table, states, _changes, _ties, _checkpointer, _results, _recent, dead,
-            _idleSessions, _catchUp, _backups, clock, Context.GetLogger());
+        _states = new LearnerStates(context, _table, states, _changes, _ties, _receipts, _checkpointer, _results,
+            _recent, dead, _idleSessions, _catchUp, _backups, clock, Context.GetLogger());
         _executor = new InOrderExecutor(context, _table, _states, _catchUp, Self);
         _reads = new LearnerReads(context, _table, states, _ties, Self);
-        _reader = new StateReader(context, _table, states, _ties, _states.Executor);
+        _reader = new StateReader(context, _table, states, _ties, _receipts, _cleanup, _states.Executor);
         _readiness = new LearnerReadiness(context, _table, _changes, fetch, bulk, _comparer, recovered)
         {
             // All voters begin an epoch together. If they had to catch up again, none of them would serve watches. So a
@@ -187,6 +192,7 @@ internal sealed class LearnerActor : RoleActor
                 _readiness.Update(query, Now);
                 _checkpointer.RewriteIfDue(Now);
                 _backups.Expire(Now);
+                _cleanup.Step(Now);
                 if (!_readiness.DelaysSweep(isUrgent: false))
                 {
                     _idleSessions.RequestSweepIfDue(_context, Now);
@@ -216,14 +222,14 @@ internal sealed class LearnerActor : RoleActor
             case TieQuery query:
                 _ties.OnQuery(query, sender);
                 break;
-            case StatesQuery query:
-                _reader.OnStatesQuery(query, sender, Self);
+            case ReceiptQuery query:
+                _reader.OnReceiptQuery(query, sender, Self);
                 break;
             case GroupQuery query:
                 _reader.OnGroupQuery(query, sender, Self);
                 break;
             case Executed group:
-                // A group's results follow its commit, so that a read in the mode "any" finds the primary changed.
+                // A group's results follow its execution, so that backups and reads in the mode "any" find it.
                 _context.Role(KernelRoles.Gateway).Tell(group, Self);
                 break;
             case DeadKeysQuery query:
@@ -343,6 +349,7 @@ internal sealed class LearnerActor : RoleActor
         (StatusKeys.Wanted, _catchUp.WantedCount),
         ("restored", _states.RestoredCount),
         ("tied", _ties.Count),
+        ("receipts", _receipts.Objects.Count),
         ("backups", _backups.Count),
         ("dirty", _checkpointer.DirtyCount),
         ("log-bytes", _log.Bytes),

@@ -13,13 +13,13 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class LearnerStates(
     ReplicaContext context, LearnerTable table, ObjectStates states, ObjectChanges changes, Ties ties,
-    Checkpointer checkpointer, ObjectResults retained, RecentObjects recent, DeadKeys dead, IdleSessions idle,
-    LearnerCatchUp catchUp, BackupRecorder backups, ITimeProvider clock, ILoggingAdapter log)
+    Receipts receipts, Checkpointer checkpointer, ObjectResults retained, RecentObjects recent, DeadKeys dead,
+    IdleSessions idle, LearnerCatchUp catchUp, BackupRecorder backups, ITimeProvider clock, ILoggingAdapter log)
 {
     private readonly SlotObserver _observer = new(context);
     private readonly SweepStamp? _stamp = SweepStamp.Of(context.Epoch.Generation);
 
-    public SlotExecutor Executor => field ??= new(states, OnExecuted);
+    public SlotExecutor Executor => field ??= new(states, receipts, OnExecuted);
 
     public long CommandCount { get; private set; }
 
@@ -44,7 +44,7 @@ internal sealed class LearnerStates(
         else
         {
             ties.Set(key, Executor.Execute(proposal, ties.Of(key), results));
-            if (proposal.Share is { Kind: ShareKind.Commit or ShareKind.Release, Id: var id })
+            if (proposal.Share is { Kind: ShareKind.Part or ShareKind.Commit or ShareKind.Release, Id: var id })
             {
                 backups.OnTransaction(key, id.Attempt);
             }
@@ -59,7 +59,7 @@ internal sealed class LearnerStates(
         backups.BeforeChange(place.Object);
         try
         {
-            RestoreWithTie(place.Object, state.State);
+            RestoreWithHeader(place.Object, state.State);
         }
         catch (WireFormatException damage)
         {
@@ -93,7 +93,7 @@ internal sealed class LearnerStates(
         {
             try
             {
-                RestoreWithTie(place.Object, state);
+                RestoreWithHeader(place.Object, state);
             }
             catch (WireFormatException damage)
             {
@@ -106,7 +106,7 @@ internal sealed class LearnerStates(
             executedLog.OnCheckpoint(state.Length);
         }
 
-        var replay = new SlotExecutor(states, _observer.Executed);
+        var replay = new SlotExecutor(states, receipts, _observer.Executed);
         foreach (var record in JournalLogs.ReadExecuted(context.Store))
         {
             executedLog.OnRead(record, clock.MonotonicClock);
@@ -160,12 +160,13 @@ internal sealed class LearnerStates(
         ties.OnExecuted(place);
     }
 
-    /// <summary>Restores an object's state and its transaction lock (tie) from a peer or a checkpoint.</summary>
+    /// <summary>Restores an object's state and its header from a peer or a checkpoint.</summary>
     /// <exception cref="WireFormatException">The bytes are not the state of an object. Nothing was changed.</exception>
-    private void RestoreWithTie(ObjectKey key, ReadOnlyMemory<byte> tied)
+    private void RestoreWithHeader(ObjectKey key, ReadOnlyMemory<byte> bytes)
     {
-        var (tie, state) = WPaxosWire.ReadTie(tied);
+        var (header, state) = WPaxosWire.ReadHeader(bytes);
         states.ReadObject(key, state);
-        ties.Set(key, tie);
+        ties.Set(key, header.Tie);
+        receipts.Replace(key, header.Receipts);
     }
 }

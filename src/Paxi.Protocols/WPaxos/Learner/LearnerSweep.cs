@@ -8,15 +8,16 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>The state that a learner passes in memory to the learner of the next epoch.</summary>
 /// <param name="HasMissedChanges">Whether it had not executed all slots of the erased keys.</param>
 internal sealed record RetainedLearner(
-    ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys, IdleSessions Idle,
-    ExecutedLog Log, List<FrozenLog> Erased, bool HasMissedChanges);
+    ObjectStates States, LearnerTable Table, Ties Ties, Receipts Receipts, ResultExpiry Expiry, DeadKeys DeadKeys,
+    IdleSessions Idle, ExecutedLog Log, List<FrozenLog> Erased, bool HasMissedChanges);
 
 /// <summary>
 /// The learner's part in a sweep, the garbage collection of dead keys (SweepMessages.cs). Keys are erased between two
 /// epochs, so this class also passes the learner's tables to the next epoch.
 /// </summary>
 internal sealed class LearnerSweep(
-    ReplicaContext context, ObjectStates states, LearnerTable table, Ties ties, DeadKeys dead, IdleSessions idle)
+    ReplicaContext context, ObjectStates states, LearnerTable table, Ties ties, Receipts receipts, DeadKeys dead,
+    IdleSessions idle)
 {
     public void OnQuery(DeadKeysQuery query, bool isCatchingUp, TimeSpan now)
     {
@@ -43,7 +44,7 @@ internal sealed class LearnerSweep(
 
         var tied = freeze.Tying.Where(vote => vote.Place.Slot > table.Executed(vote.Place.Object))
             .Select(static vote => vote.Share).Concat(ties.Objects.Select(ties.Of))
-            .SelectMany(static share => share!.Objects()).ToHashSet();
+            .SelectMany(static share => share!.Objects()).Concat(receipts.Named()).ToHashSet();
         FrozenLog[] logs =
         [
             .. freeze.Candidates.Where(log => table.Executed(log.Key) == log.Last && !tied.Contains(log.Key)
@@ -70,7 +71,7 @@ internal sealed class LearnerSweep(
         RetainedTables.Permit(context);
         RetainedTables.Keep(context, table);
         RetainedTables.Keep(
-            context, new RetainedLearner(states, table, ties, expiry, dead, idle, log, erased, hasMissed));
+            context, new RetainedLearner(states, table, ties, receipts, expiry, dead, idle, log, erased, hasMissed));
         return true;
     }
 
@@ -88,6 +89,7 @@ internal sealed class LearnerSweep(
             states.Erase(key);
             changes.After(key);
             dead.Remove(key);
+            receipts.Replace(key, []);
             retained.Expiry.Note(key, 0);
         }
 

@@ -6,12 +6,12 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Applies a decided slot to an object, including the slots that hold a transaction's log record, a
-/// <see cref="Share"/>. A hold is the prepare record of the two-phase commit, and a release applies it. An object's tie
-/// is the hold or commit in its last slot, which locks the object. See "Transactions" in WPaxosMessages.cs.
+/// Applies a decided slot to an object, including the slots of transactions, which have a <see cref="Share"/>. A hold
+/// is the prepare record of a two-phase commit, and a release applies it. An object's tie is the hold or commit in its
+/// last slot, which locks the object. See "Transactions" in WPaxosMessages.cs.
 /// </summary>
 /// <param name="complete">Called when the slot has taken effect.</param>
-internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complete)
+internal sealed class SlotExecutor(ObjectStates states, Receipts receipts, Action<Proposal> complete)
 {
     /// <summary>Whether a slot with this share may be the next one of an object with this tie.</summary>
     public static bool MayFollow(Share? tie, Share? share) => tie is { Kind: ShareKind.Hold }
@@ -32,6 +32,10 @@ internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complet
 
         switch (share?.Kind)
         {
+            case ShareKind.Part or ShareKind.Cleanup:
+                ApplyChanges(key, share);
+                receipts.Apply(proposal.Place, share);
+                break;
             case ShareKind.Commit when share.HasChanges:
                 ApplyChanges(key, share);
                 complete(proposal);

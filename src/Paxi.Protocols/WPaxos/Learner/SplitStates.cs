@@ -4,9 +4,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Splits an <see cref="ObjectState"/> that exceeds a network frame into the key's data and its tie (the transaction
-/// record that locks it), and joins the two again. A key with all its versions fits into a frame, and so does a tie,
-/// but not always both together. If a part is lost, the receiver requests the state again.
+/// Splits an <see cref="ObjectState"/> that exceeds a network frame into the key's data and its
+/// <see cref="StateHeader"/>, and joins the two again. A key with all its versions fits into a frame, and so does a
+/// header, but not always both together. If a part is lost, the receiver requests the state again.
 /// </summary>
 internal sealed class SplitStates
 {
@@ -20,24 +20,24 @@ internal sealed class SplitStates
             return [state];
         }
 
-        var data = WPaxosWire.ReadTie(state.State).State;
+        var data = WPaxosWire.ReadHeader(state.State).State;
         return
         [
-            new StatePart(state.From, state.Place, IsTie: true, state.State[..^data.Length]),
-            new StatePart(state.From, state.Place, IsTie: false, data),
+            new StatePart(state.From, state.Place, IsHeader: true, state.State[..^data.Length]),
+            new StatePart(state.From, state.Place, IsHeader: false, data),
         ];
     }
 
-    /// <summary>Returns the state once both parts are here. A slot has one tie, so any two answers match.</summary>
+    /// <summary>Returns the state once both parts are here. A slot has one header, so any two answers match.</summary>
     public ObjectState? Join(StatePart part)
     {
-        if (!_pending.Remove(part.From, out var other) || other.Place != part.Place || other.IsTie == part.IsTie)
+        if (!_pending.Remove(part.From, out var other) || other.Place != part.Place || other.IsHeader == part.IsHeader)
         {
             _pending[part.From] = part;
             return null;
         }
 
-        var (tie, data) = part.IsTie ? (part, other) : (other, part);
-        return new ObjectState(part.From, part.Place, (byte[])[.. tie.Bytes.Span, .. data.Bytes.Span]);
+        var (header, data) = part.IsHeader ? (part, other) : (other, part);
+        return new ObjectState(part.From, part.Place, (byte[])[.. header.Bytes.Span, .. data.Bytes.Span]);
     }
 }

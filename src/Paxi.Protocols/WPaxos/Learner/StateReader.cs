@@ -7,26 +7,16 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Answers requests for the learner's executed state: from peers that must catch up, and from the router, for quorum
-/// reads and for the dry runs of transactions. A place is an object with a slot (log index) and a ballot. An object's
-/// tie is the transaction record that locks it, if any, and is sent with its state.
+/// reads and for transactions. A place is an object with a slot (log index) and a ballot.
 /// </summary>
 internal sealed class StateReader(
-    ReplicaContext context, LearnerTable table, ObjectStates states, Ties ties, SlotExecutor executor)
+    ReplicaContext context, LearnerTable table, ObjectStates states, Ties ties, Receipts receipts,
+    ReceiptCleanup cleanup, SlotExecutor executor)
 {
     /// <summary>An answer ends with the state that takes it past this size.</summary>
     private const int MaxAnswerBytes = 4 << 20;
 
-    /// <summary>
-    /// The limit for the states of a transaction's objects, including old versions and sessions. It applies below
-    /// feature level 6, where a prepare record may carry a whole state (<see cref="Share.IsBrief"/>). The largest
-    /// transaction has 32 MiB with the default of 16 versions, and an acceptor has room for 64 MiB of votes.
-    /// </summary>
-    private const int MaxTransactionBytes = 48 << 20;
-
     private readonly GroupRunner _groups = new(context, states, executor);
-
-    public static string ExplainLargeValues(int maxBytes) => "the objects of the transaction are too large together; "
-        + $"their current values may total {maxBytes >> 20} MiB, so use fewer in one transaction";
 
     /// <summary>Sends states that a peer lacks. If they do not fit into one answer, the peer asks again.</summary>
     public void OnStateRequest(StateRequest request)
@@ -38,7 +28,7 @@ internal sealed class StateReader(
             var place = table.Find(request.Places[index].Object);
             if (place.Slot > request.Places[index].Slot)
             {
-                var state = SerializeWithTie(place.Object);
+                var state = SerializeWithHeader(place.Object);
                 bytes += state.Length;
                 foreach (var message in SplitStates.Split(new ObjectState(context.Self, place, state)))
                 {
@@ -57,7 +47,7 @@ internal sealed class StateReader(
             var peerPlace = request.Places[handled++];
             if (table.Find(peerPlace.Object) is var place && place.Slot > peerPlace.Slot)
             {
-                var state = new ObjectState(context.Self, place, SerializeWithTie(place.Object));
+                var state = new ObjectState(context.Self, place, SerializeWithHeader(place.Object));
                 bytesLeft -= state.SizeHint;
                 if (state.SizeHint <= BulkFetch.MaxBytes)
                 {
@@ -69,10 +59,10 @@ internal sealed class StateReader(
         context.Links.Send(request.From, new BulkStates(context.Self, request.Number, handled, sent));
     }
 
-    private ReadOnlyMemory<byte> SerializeWithTie(ObjectKey key)
+    private ReadOnlyMemory<byte> SerializeWithHeader(ObjectKey key)
     {
         var writer = new WireWriter();
-        WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
+        WPaxosWire.WriteWithHeader(key, states, new StateHeader(ties.Of(key), receipts.Of(key)), writer);
         return writer.WrittenMemory;
     }
 
@@ -83,22 +73,25 @@ internal sealed class StateReader(
         router.Tell(new ExecutedKnown(query.Reads, [.. objects]), learner);
     }
 
-    /// <summary>Reports the states of a transaction's objects, before and after a dry run of its command.</summary>
-    public void OnStatesQuery(StatesQuery query, IActorRef router, IActorRef learner)
+    public void OnReceiptQuery(ReceiptQuery query, IActorRef router, IActorRef learner)
     {
-        if (CheckExecutedSlots(query.Places, router, learner))
+        var hasReceipt = query.Places.Any(place => receipts.Has(place.Object, query.Id));
+        if (hasReceipt || query.Places.All(place => table.Executed(place.Object) >= place.Slot))
         {
-            router.Tell(ReadStates(query), learner);
+            router.Tell(new ReceiptKnown(query.Number, hasReceipt), learner);
         }
     }
 
     /// <summary>Dry-runs a group of transactions only once, although the router repeats the query.</summary>
     public void OnGroupQuery(GroupQuery query, IActorRef router, IActorRef learner)
     {
-        if (!query.IsAnswered && CheckExecutedSlots(query.Places, router, learner))
+        if (!query.IsAnswered && CheckExecutedSlots(query.Places, router, learner)
+            && cleanup.PlanDrops(query.Places) is { } drops)
         {
             query.IsAnswered = true;
-            router.Tell(_groups.Try(query), learner);
+            var tried = _groups.Try(query);
+            tried.Drops = drops;
+            router.Tell(tried, learner);
         }
     }
 
@@ -112,42 +105,5 @@ internal sealed class StateReader(
         }
 
         return places.All(place => table.Executed(place.Object) == place.Slot);
-    }
-
-    private StatesKnown ReadStates(StatesQuery query)
-    {
-        ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
-        var reported = new List<TransactionState>();
-        var (valueBytes, fullBytes) = (0, 0);
-        foreach (var fullState in objects.Select(executor.StateOf))
-        {
-            var value = states.ToTransactionInput(fullState, keepsSessions: false);
-            valueBytes += value.Length;
-            fullBytes += fullState.Length;
-            if (valueBytes > query.MaxBytes)
-            {
-                return new StatesKnown(query.Number, [], ExplainLargeValues(query.MaxBytes));
-            }
-
-            if (fullBytes > MaxTransactionBytes)
-            {
-                return new StatesKnown(query.Number, [], "the objects of the transaction are too large together; "
-                    + $"with their old versions and sessions they may total {MaxTransactionBytes >> 20} MiB, "
-                    + "so use fewer in one transaction. In wpaxos, `paxi upgrade finish` removes this limit");
-            }
-
-            // The transaction's outcome is recorded in the sessions of its first object, the primary.
-            var isPrimary = reported.Count == 0;
-            reported.Add(new(fullState, isPrimary ? states.ToTransactionInput(fullState, keepsSessions: true) : value));
-        }
-
-        if (query.Tried is { } command)
-        {
-            states.Try(objects, command);
-            reported = [.. reported.Zip(objects, (state, key) => state with { After = executor.StateOf(key) })];
-            executor.Replace(objects, reported.ConvertAll(static state => state.Before));
-        }
-
-        return new StatesKnown(query.Number, reported);
     }
 }

@@ -11,8 +11,9 @@ namespace Paxi.Protocols.WPaxos;
 /// <param name="onExecuted">Called when a slot has taken effect.</param>
 internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecuted = null)
 {
-    private readonly ObjectStates _states = states;
-    private readonly SlotExecutor _executor = new(states, onExecuted ?? (static _ => { }));
+    private SlotExecutor Executor => field ??= new(states, Receipts, onExecuted ?? (static _ => { }));
+
+    public Receipts Receipts { get; } = new();
 
     /// <summary>Creates empty states, for a rewrite of the journal while no role runs.</summary>
     public static ObjectStates CreateStates(ReplicaContext context) => context.ObjectStates(
@@ -26,9 +27,10 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
 
     public void Restore(Place place, ReadOnlyMemory<byte> checkpoint)
     {
-        var (tie, state) = WPaxosWire.ReadTie(checkpoint);
-        _states.ReadObject(place.Object, state);
-        Advance(place, tie);
+        var (header, state) = WPaxosWire.ReadHeader(checkpoint);
+        states.ReadObject(place.Object, state);
+        Receipts.Replace(place.Object, header.Receipts);
+        Advance(place, header.Tie);
     }
 
     /// <summary>Executes a slot of the executed log, unless the object's checkpoint includes it.</summary>
@@ -37,7 +39,7 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
         var (last, tie) = Objects.GetValueOrDefault(executed.Place.Object);
         if (JournalLogs.IsNext(executed.Place, last.Slot))
         {
-            Advance(executed.Place, _executor.Execute(executed, tie, results: null));
+            Advance(executed.Place, Executor.Execute(executed, tie, results: null));
         }
     }
 
@@ -50,7 +52,7 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
             return false;
         }
 
-        Advance(vote.Place, _executor.Execute(vote, tie, results: null));
+        Advance(vote.Place, Executor.Execute(vote, tie, results: null));
         return true;
     }
 

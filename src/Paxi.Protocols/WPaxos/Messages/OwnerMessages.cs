@@ -80,7 +80,11 @@ internal sealed record Won(ObjectKey Object, Ballot Ballot, long Decided, Replic
 
 /// <summary>Owner → router: send this proposal to the acceptors.</summary>
 /// <param name="HasQueuedCommands">Whether it has commands from <see cref="Serve"/>, which no longer wait.</param>
-internal sealed record Offer(Proposal Proposal, bool HasQueuedCommands) : INoSerializationVerificationNeeded;
+internal sealed record Offer(Proposal Proposal, bool HasQueuedCommands) : INoSerializationVerificationNeeded
+{
+    /// <inheritdoc cref="Put.IsJoint"/>
+    public bool IsJoint { get; init; }
+}
 
 /// <summary>Owner → router: answer these reads, if the acceptors confirm that nobody has a higher ballot.</summary>
 /// <param name="Place">

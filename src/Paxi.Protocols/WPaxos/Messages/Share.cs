@@ -3,7 +3,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>The kind of a transaction record in an object's log. WPaxosMessages.cs describes their sequence.</summary>
+/// <summary>
+/// The kind of a transaction's entry in an object's log. WPaxosMessages.cs describes parts and cleanups, and
+/// TwoPhaseCommit.cs the first four kinds.
+/// </summary>
 internal enum ShareKind : byte
 {
     /// <summary>
@@ -28,6 +31,12 @@ internal enum ShareKind : byte
     /// without holds. The transaction has no effect, unless an earlier attempt has already completed.
     /// </summary>
     Refusal = 5,
+
+    /// <summary>An object's changes. They take effect only together with the other parts of the same record.</summary>
+    Part = 8,
+
+    /// <summary>A slot without commands, which follows a part or drops receipts.</summary>
+    Cleanup = 9,
 }
 
 /// <summary>Uniquely identifies one attempt at a transaction.</summary>
@@ -39,11 +48,12 @@ internal readonly record struct TransactionId(ulong Start, long Number)
 }
 
 /// <summary>
-/// A transaction record in the log of one object. A replica needs only that object's state to execute it, because the
-/// record includes everything else. A transaction is a two-phase commit, whose outcome is decided in the log of its
-/// first object (the primary).
+/// A transaction's entry in the log of one object. A replica needs only that object's state to execute it. The
+/// transaction's first object is its primary.
 /// <code>
 /// Kind         Standard term   In the log of    Locks   States
+/// Part                         every object     no      its own object's changes, in order
+/// Cleanup                      any object       no      none
 /// Hold         prepare         another object   yes     its own object's changes, in order
 /// Commit       commit          the primary      yes     the same
 /// Release      apply           another object   no      none
@@ -55,7 +65,7 @@ internal readonly record struct TransactionId(ulong Start, long Number)
 /// brief hold then has only its own object's whole state after the transaction, if that has changed.
 /// </summary>
 /// <param name="Places">
-/// The place of the commit, followed by those of the holds, ascending. They have the ballots in which the proposer
+/// The primary's place, followed by those of other objects, ascending. They have the ballots in which the proposer
 /// owned the objects.
 /// </param>
 /// <param name="Command">The transaction's command in a hold, unless <see cref="IsBrief"/>; otherwise empty.</param>
@@ -63,15 +73,19 @@ internal readonly record struct TransactionId(ulong Start, long Number)
 internal sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Place> Places, Batch Command,
     IReadOnlyList<ReadOnlyMemory<byte>> States)
 {
-    /// <summary>The place of the commit, in the log of the first object.</summary>
+    /// <summary>The place in the log of the first object.</summary>
     internal Place Primary => Places[0];
 
-    /// <summary>Whether <see cref="States"/> has changes, as in the holds and commits of feature level 6.</summary>
+    /// <summary>Whether <see cref="States"/> has changes, as it has from feature level 6 on.</summary>
     internal bool HasChanges { get; init; }
+
+    /// <summary>The slots whose receipts a part or a cleanup drops from its own object.</summary>
+    internal IReadOnlyList<long> Drops { get; init; } = [];
 
     /// <summary>The approximate encoded size, in bytes.</summary>
     public int Size =>
-        32 + WPaxosWire.SizeOf(Places) + Command.Payload.Length + States.Sum(static state => 4 + state.Length);
+        32 + WPaxosWire.SizeOf(Places) + Command.Payload.Length + States.Sum(static state => 4 + state.Length)
+        + (sizeof(long) * Drops.Count);
 
     /// <summary>The part of <see cref="Size"/> that is the new state of the record's own object.</summary>
     internal int OwnBytes => IsBrief || HasChanges ? States.Sum(static state => 4 + state.Length) : 0;
@@ -99,6 +113,9 @@ internal sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Pla
     /// </summary>
     public bool Ties => Kind is ShareKind.Hold or ShareKind.Commit;
 
+    /// <summary>Whether its outcome depends on the logs of the other objects, so that those must not be erased.</summary>
+    public bool NeedsOtherLogs => Ties || Kind == ShareKind.Part;
+
     /// <summary>
     /// Whether this is a hold that has the transaction's result instead of its command. It lists only the primary and
     /// its own place, and has only its own object's changes or new state.
@@ -108,3 +125,17 @@ internal sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Pla
     /// <summary>Creates another record of the same transaction, without a command or states.</summary>
     public Share Of(ShareKind kind) => new(kind, Id, Places, Batch.NoOp, []);
 }
+
+/// <summary>The proof that a record is decided, which its part leaves in an object's state.</summary>
+/// <param name="Slot">The slot of that part.</param>
+/// <param name="Others">The other places that the part names. Their recovery may need this receipt.</param>
+internal sealed record Receipt(TransactionId Id, long Slot, IReadOnlyList<Place> Others)
+{
+    /// <summary>The approximate encoded size, in bytes.</summary>
+    public int Size { get; } = 32 + WPaxosWire.SizeOf(Others);
+}
+
+/// <summary>What transactions have left in an object. It is stored and copied with the object's state.</summary>
+/// <param name="Tie">The hold or commit in the last slot, or null.</param>
+/// <param name="Receipts">In the order of their slots.</param>
+internal readonly record struct StateHeader(Share? Tie, IReadOnlyList<Receipt> Receipts);

@@ -31,9 +31,10 @@ namespace Paxi.Protocols.WPaxos;
 // take part.
 //
 // A voter freezes a key only if it has executed exactly the driver's last slot, has no later vote, and knows no
-// unfinished transaction that names the key. Such a transaction could not be resolved without the key's log. Its router
-// then drops the key's requests, which also ends reads under a lease. Its acceptor refuses promises, confirmations and
-// votes that name the key. Every quorum includes a participant, so the key's state is final.
+// unfinished transaction that names the key. Such a transaction could not be resolved without the key's log, and it is
+// unfinished while it has a receipt. The voter's router then drops the key's requests, which also ends reads under a
+// lease. Its acceptor refuses promises, confirmations and votes that name the key. Every quorum includes a participant,
+// so the key's state is final.
 //
 // Absent voters (spec/sweeps.qnt):
 //   1. A freezing acceptor ends their streams of losses, so that their keys must be confirmed again (LeaseMessages.cs).
@@ -41,8 +42,10 @@ namespace Paxi.Protocols.WPaxos;
 //   2. Every member keeps the list on disk until all voters have applied it (SweepHistory.cs).
 //   3. A voter copies the lists that it has missed before it adopts a later epoch (MissedSweeps.cs). Before its roles
 //      start, it erases everything of those keys, whatever the slot. Its votes on other keys remain.
-//   4. One of those votes may be for a hold whose primary is erased. That hold was not decided, or is already resolved.
-//      If it is decided later, the primary's new log has no commit with its ID, and it is abandoned.
+//   4. One of those votes may be for a part that names an erased key. If its record was decided, that key had dropped
+//      its receipt, so the part is never in doubt. Otherwise the key's new log lacks the record, and a no-op follows.
+//      Likewise, a hold whose primary is erased was not decided or is already resolved. If it is decided later, it is
+//      abandoned.
 //
 // Before the seal, a voter thaws all keys when it restarts or the driver is silent, and the sweep fails without a
 // pause. After the seal, only the driver's cancellation or the next epoch thaws them. A sealed voter that gets neither
@@ -193,7 +196,7 @@ internal sealed record Freeze(
     object Token, FreezeKind Kind, IReadOnlyList<ObjectKey> Thawed, IReadOnlyList<FrozenLog> Candidates)
     : INoSerializationVerificationNeeded
 {
-    /// <summary>The acceptor's votes for holds and commits.</summary>
+    /// <summary>The acceptor's votes for parts, holds and commits.</summary>
     public IReadOnlyList<Proposal> Tying { get; init; } = [];
 
     public VoteSet Absent { get; init; }

@@ -22,11 +22,20 @@ internal sealed record Reserve(long Number, bool IsFirst) : INoSerializationVeri
 /// <summary>Owner → router: the object is reserved, and no proposal is in flight.</summary>
 /// <param name="Decided">The last slot.</param>
 /// <param name="Tie">The transaction that the last slot ties the object to, or null.</param>
-internal sealed record Reserved(ObjectKey Object, long Number, Ballot Ballot, long Decided, Share? Tie)
-    : INoSerializationVerificationNeeded;
+/// <param name="Doubt">The vote in the next slot, if that is a part in doubt.</param>
+internal sealed record Reserved(ObjectKey Object, long Number, Ballot Ballot, long Decided, Share? Tie, Proposal? Doubt)
+    : INoSerializationVerificationNeeded
+{
+    /// <summary>The share of the unfinished transaction that blocks the object; null if there is none.</summary>
+    public Share? Blocker => Tie ?? Doubt?.Share;
+}
 
 /// <summary>Router → owner: get this decided in the next slot of the reserved object.</summary>
-internal sealed record Put(long Number, Batch Batch, Share? Share) : INoSerializationVerificationNeeded;
+internal sealed record Put(long Number, Batch Batch, Share? Share) : INoSerializationVerificationNeeded
+{
+    /// <summary>Whether this is a part in a joint round, so that its own quorum does not decide it.</summary>
+    public bool IsJoint { get; init; }
+}
 
 /// <summary>Owner → router: the proposal of the <see cref="Put"/> is decided.</summary>
 internal sealed record PutDone(ObjectKey Object, long Number, long Slot) : INoSerializationVerificationNeeded;
@@ -39,9 +48,33 @@ internal sealed record PutDone(ObjectKey Object, long Number, long Slot) : INoSe
 internal sealed record Unreserve(long Number, bool IsStale) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Owner → router: the object is tied to a transaction that must be resolved before anything else is proposed there.
+/// Owner → router: the object has a tie or a part in doubt, which must be resolved before anything else is proposed.
 /// </summary>
-internal sealed record Tied(ObjectKey Object, Share Share) : INoSerializationVerificationNeeded;
+/// <param name="Failures">As in the <see cref="RecheckDoubt"/> that it answers; otherwise 0.</param>
+internal sealed record Blocked(ObjectKey Object, Share Share, int Failures = 0) : INoSerializationVerificationNeeded;
+
+/// <summary>Router → owner: answer with <see cref="Blocked"/> if a part is still in doubt.</summary>
+/// <param name="Failures">The number of recoveries that have failed or were left to another replica.</param>
+internal sealed record RecheckDoubt(int Failures) : INoSerializationVerificationNeeded;
+
+/// <summary>Owner → router: the slot of this record's part in doubt has turned out to be decided.</summary>
+internal sealed record DoubtEnded(TransactionId Id) : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Router → learner: does any of these objects have a receipt of the record? The learner answers only if it finds one,
+/// or has executed all these slots.
+/// </summary>
+internal sealed record ReceiptQuery(long Number, TransactionId Id, IReadOnlyList<Place> Places)
+    : INoSerializationVerificationNeeded;
+
+/// <summary>The answer to a <see cref="ReceiptQuery"/>.</summary>
+internal sealed record ReceiptKnown(long Number, bool HasReceipt) : INoSerializationVerificationNeeded;
+
+/// <summary>Learner → router: pass each of these to its owner actor, if this replica owns the object.</summary>
+internal sealed record CleanupsDue(IReadOnlyList<CleanUp> Objects) : INoSerializationVerificationNeeded;
+
+/// <summary>Router → owner: unless a transaction uses the object, propose a slot that drops these receipts.</summary>
+internal sealed record CleanUp(ObjectKey Object, IReadOnlyList<long> Drops) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Router or owner → learner: is the object tied to a transaction? The learner answers when it has executed this slot.
@@ -57,23 +90,8 @@ internal sealed record TieKnown(ObjectKey Object, long Executed, Share? Tie, Bal
     : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Router → learner: report the objects' states after these slots. The learner answers only if every object is exactly
-/// at its slot.
-/// </summary>
-/// <param name="MaxBytes">The limit for the states without their sessions and old versions.</param>
-/// <param name="Tried">A command to execute on those states as a dry run, or null.</param>
-internal sealed record StatesQuery(long Number, IReadOnlyList<Place> Places, int MaxBytes, Batch? Tried)
-    : INoSerializationVerificationNeeded;
-
-/// <summary>The answer to a <see cref="StatesQuery"/>.</summary>
-/// <param name="States">The states in the order of the places.</param>
-/// <param name="Refusal">Why the states are too large to be reported; null if they are not.</param>
-internal sealed record StatesKnown(long Number, IReadOnlyList<TransactionState> States, string? Refusal = null)
-    : INoSerializationVerificationNeeded;
-
-/// <summary>
-/// Router → learner: execute these transactions as a dry run, on the states after these slots. Like a
-/// <see cref="StatesQuery"/>, it is answered only if every object is exactly at its slot.
+/// Router → learner: execute these transactions as a dry run, on the states after these slots. The learner answers only
+/// if every object is exactly at its slot, and has room for another receipt.
 /// </summary>
 /// <param name="Places">The objects of all the transactions, in ascending order.</param>
 /// <param name="MaxBytes">The limit for the current values of one transaction.</param>
@@ -97,18 +115,12 @@ internal sealed class GroupTried(long number, int objects) : INoSerializationVer
     public List<ReadOnlyMemory<byte>>[] Changes { get; } =
         [.. Enumerable.Range(0, objects).Select(static _ => new List<ReadOnlyMemory<byte>>())];
 
-    /// <summary>Their results, which are valid only once the commit is decided.</summary>
+    /// <summary>The receipts that each object's part may drop, in the order of the places.</summary>
+    public IReadOnlyList<IReadOnlyList<long>> Drops { get; set; } = [];
+
+    /// <summary>Their results, which are valid only once the group is decided.</summary>
     public List<ResultBlock> Results { get; } = [];
 
     /// <summary>Why not even the first one was executed; otherwise null.</summary>
     public string? Refusal { get; set; }
-}
-
-/// <summary>The encoded state of one object of a transaction.</summary>
-/// <param name="Before">The whole state before the transaction.</param>
-/// <param name="Input">The part of it that the other objects need to execute the transaction.</param>
-internal sealed record TransactionState(ReadOnlyMemory<byte> Before, ReadOnlyMemory<byte> Input)
-{
-    /// <summary>The whole state after the dry run; null without one.</summary>
-    public ReadOnlyMemory<byte>? After { get; init; }
 }

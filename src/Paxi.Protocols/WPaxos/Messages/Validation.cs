@@ -71,6 +71,21 @@ internal static class Validation
         return proposal.Share is not { } share || IsShare(share, proposal);
     }
 
+    private static bool IsPart(Share part, Proposal proposal, int own)
+    {
+        // A part is in the slot that it names, and all earlier slots are decided.
+        var slot = proposal.Place.Slot;
+        if (part.Places[own].Slot != slot || proposal.Decided != slot - 1)
+        {
+            return false;
+        }
+
+        // Only the primary's part lists the commands and all places. The others name the primary and themselves.
+        return part.Command.IsNoOp && (own == 0
+            ? part.Places.Count >= 2 && !proposal.Batch.IsNoOp
+            : part.Places.Count == 2 && proposal.Batch.IsNoOp);
+    }
+
     private static bool IsShare(Share share, Proposal proposal)
     {
         // The objects are listed in ascending order, so the primary is first and none appears twice.
@@ -92,6 +107,16 @@ internal static class Validation
         }
 
         var isAtPrimary = own == 0;
+        if (share.Kind == ShareKind.Part)
+        {
+            return IsPart(share, proposal, own);
+        }
+
+        if (share.Kind == ShareKind.Cleanup)
+        {
+            return share is { Places.Count: 1, States.Count: 0, Command.IsNoOp: true } && proposal.Batch.IsNoOp;
+        }
+
         var isOutcome = share.Kind is ShareKind.Commit or ShareKind.Refusal;
 
         // The primary's log decides the outcome. All other records belong in the logs of the other objects.

@@ -16,6 +16,12 @@ internal static partial class WPaxosWire
     /// <summary>Precedes a share with changes. It differs from every kind of share too.</summary>
     private const byte ChangesTag = 7;
 
+    /// <summary>Precedes the receipts in a state's header. It differs from every kind of share too.</summary>
+    private const byte ReceiptsTag = 10;
+
+    /// <summary>The minimum size of a receipt: its ID, its slot, and the length of its list.</summary>
+    private const int MinReceiptBytes = 11;
+
     private delegate T ItemReader<out T>(ref WireReader reader);
 
     /// <summary>Returns the proposal with its encoding cached, if it is small.</summary>
@@ -65,25 +71,40 @@ internal static partial class WPaxosWire
     }
 
     /// <summary>
-    /// Writes the object's tie to a transaction, if any, and then its state. Read them with <see cref="ReadTie"/> and
+    /// Writes the header, and then the object's state. Read them with <see cref="ReadHeader"/> and
     /// <see cref="ObjectStates.ReadObject"/>.
     /// </summary>
-    public static void WriteTied(ObjectKey key, ObjectStates states, Share? tie, WireWriter writer)
+    public static void WriteWithHeader(ObjectKey key, ObjectStates states, StateHeader header, WireWriter writer)
     {
-        WriteShare(tie, writer);
+        if (header.Receipts.Count > 0)
+        {
+            writer.Byte(ReceiptsTag);
+            WriteList(header.Receipts, writer, static (receipt, writer) =>
+            {
+                WriteId(receipt.Id, writer);
+                writer.VarInt(receipt.Slot);
+                WritePlaces(receipt.Others, writer);
+            });
+        }
+
+        WriteShare(header.Tie, writer);
         states.WriteObject(key, writer.Buffer);
     }
 
-    /// <returns>The tie, and the remaining bytes, which are the object's state.</returns>
-    public static (Share? Tie, ReadOnlyMemory<byte> State) ReadTie(ReadOnlyMemory<byte> tied)
+    /// <returns>The header, and the remaining bytes, which are the object's state.</returns>
+    public static (StateHeader Header, ReadOnlyMemory<byte> State) ReadHeader(ReadOnlyMemory<byte> bytes)
     {
-        var reader = new WireReader(tied);
-        return (ReadShare((ShareKind)reader.Byte(), ref reader), tied[reader.Position..]);
+        var reader = new WireReader(bytes);
+        var tag = reader.Byte();
+        var receipts = tag != ReceiptsTag ? [] : ReadList(ref reader, MinReceiptBytes,
+            static (ref reader) => new Receipt(ReadId(ref reader), reader.VarInt(), ReadPlaces(ref reader)));
+        var tie = ReadShare((ShareKind)(tag == ReceiptsTag ? reader.Byte() : tag), ref reader);
+        return (new StateHeader(tie, receipts), bytes[reader.Position..]);
     }
 
     private static void WriteShare(Share? share, WireWriter writer)
     {
-        if (share is { HasChanges: true })
+        if (share is { HasChanges: true, Ties: true })
         {
             writer.Byte(ChangesTag);
         }
@@ -94,11 +115,14 @@ internal static partial class WPaxosWire
             return;
         }
 
-        writer.UInt64(share.Id.Start);
-        writer.VarInt(share.Id.Number);
+        WriteId(share.Id, writer);
         WritePlaces(share.Places, writer);
         WriteBatch(share.Command, writer);
         WriteList(share.States, writer, static (state, writer) => writer.Bytes(state.Span));
+        if (share.Kind is ShareKind.Part or ShareKind.Cleanup)
+        {
+            WriteList(share.Drops, writer, static (slot, writer) => writer.VarInt(slot));
+        }
     }
 
     private static Share? ReadShare(ShareKind kind, ref WireReader reader)
@@ -108,19 +132,33 @@ internal static partial class WPaxosWire
             return null;
         }
 
-        var hasChanges = (byte)kind == ChangesTag;
-        kind = hasChanges ? (ShareKind)reader.Byte() : kind;
-        if (hasChanges ? kind is not (ShareKind.Hold or ShareKind.Commit) : kind > ShareKind.Refusal)
+        var isTagged = (byte)kind == ChangesTag;
+        kind = isTagged ? (ShareKind)reader.Byte() : kind;
+        if (isTagged ? kind is not (ShareKind.Hold or ShareKind.Commit) : !Enum.IsDefined(kind))
         {
             throw new WireFormatException($"{(byte)kind} is no kind of a share in a transaction");
         }
 
-        var id = new TransactionId(reader.UInt64(), reader.VarInt());
+        var id = ReadId(ref reader);
         var places = ReadPlaces(ref reader);
         var command = ReadBatch(ref reader);
         var states = ReadList(ref reader, 1, static (ref reader) => reader.Bytes());
-        return new Share(kind, id, places, command, states) { HasChanges = hasChanges };
+        return new Share(kind, id, places, command, states)
+        {
+            HasChanges = isTagged || kind == ShareKind.Part,
+            Drops = kind is ShareKind.Part or ShareKind.Cleanup
+                ? ReadList(ref reader, 1, static (ref reader) => reader.VarInt())
+                : [],
+        };
     }
+
+    private static void WriteId(TransactionId id, WireWriter writer)
+    {
+        writer.UInt64(id.Start);
+        writer.VarInt(id.Number);
+    }
+
+    private static TransactionId ReadId(ref WireReader reader) => new(reader.UInt64(), reader.VarInt());
 
     public static void WriteObject(ObjectKey key, WireWriter writer) => writer.Bytes(key.Span);
 

@@ -158,7 +158,7 @@ internal static partial class WPaxosWire
         registry.Register<StatePart>(WPaxosTags.StatePart, WPaxosRoles.Learner, static (message, writer) =>
         {
             WritePlace(message.Place, writer);
-            writer.Bool(message.IsTie);
+            writer.Bool(message.IsHeader);
             writer.Bytes(message.Bytes.Span);
         }, static (ref reader, from) => new(from, ReadPlace(ref reader), reader.Bool(), reader.Bytes()));
         registry.Register<Demand>(WPaxosTags.Demand, WPaxosRoles.Owners,

@@ -55,7 +55,6 @@ internal sealed class RouterActor : RoleActor
         _quorumFilter = new QuorumFilter(_shared, _owners);
         _announcer = new Announcer(_shared);
         _leases = new OwnerLeases(_shared, _owners);
-        _votes = new VoteRounds(_shared, _owners, _announcer, _leases.OnVoted);
         _reads = new ReadRounds(_shared, _owners, _leases, Reroute);
         var reservations = new Reservations();
         _moves = new ObjectMoves(_shared, _owners.Table, hasFixedOwners, _splitter.StaysWithHolder);
@@ -63,6 +62,7 @@ internal sealed class RouterActor : RoleActor
         _routes = new Routes(_shared, _owners, _reads, _moves, _returns, map);
         var transactionMoves = new TransactionMoves(_shared.Contended, _owners.Table, reservations, _moves, _returns);
         _coordinator = new Coordinator(_shared, _owners, _routes, reservations, transactionMoves);
+        _votes = new VoteRounds(_shared, _owners, _announcer, _leases.OnVoted, _coordinator.OnPartVoted);
         _stop = new OrderlyStop(_shared, _owners, _coordinator, _votes, _announcer, hasFixedOwners);
         _changes = new OwnershipChanges(_shared, _owners, _routes, _coordinator, _stop);
         if (retained is not null)
@@ -94,6 +94,7 @@ internal sealed class RouterActor : RoleActor
                 break;
             case Confirmed confirmed:
                 _reads.OnConfirmed(confirmed);
+                _coordinator.OnConfirmed(confirmed);
                 break;
             case DecidedInOrder decided:
                 _announcer.OnDecided(decided);

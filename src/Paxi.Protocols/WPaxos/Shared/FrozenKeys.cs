@@ -22,9 +22,10 @@ internal sealed class FrozenKeys
 
     public bool Contains(ObjectKey key) => _keys.Count > 0 && _keys.Contains(key);
 
-    /// <summary>Whether the proposal is for a frozen key, or would tie its own key to one.</summary>
+    /// <summary>Whether the proposal is for a frozen key, or would make its own key depend on one.</summary>
     public bool AreNamedBy(Proposal proposal) => _keys.Count > 0
-        && (Contains(proposal.Place.Object) || (proposal.Share is { Ties: true } tie && _keys.Overlaps(tie.Objects())));
+        && (Contains(proposal.Place.Object)
+            || (proposal.Share is { NeedsOtherLogs: true } share && _keys.Overlaps(share.Objects())));
 
     public void Apply(Freeze freeze)
     {

@@ -85,12 +85,12 @@ internal static class WPaxosJournal
             (byte[])[.. store.Read(table, new[] { byte.MaxValue }).LastOrDefault().Key ?? [], byte.MaxValue]));
 
     /// <summary>Creates a checkpoint of the object's current state.</summary>
-    public static JournalWrite State(Place place, ObjectStates states, Share? tie)
+    public static JournalWrite State(Place place, ObjectStates states, StateHeader header)
     {
         var writer = new WireWriter();
         writer.UInt64((ulong)place.Slot);
         writer.Ballot(place.Ballot);
-        WPaxosWire.WriteTied(place.Object, states, tie, writer);
+        WPaxosWire.WriteWithHeader(place.Object, states, header, writer);
         return JournalWrite.Put(StateTable, place.Object.Bytes, writer.WrittenMemory);
     }
 
@@ -151,7 +151,7 @@ internal static class WPaxosJournal
         store.Read(VoteTable, VoteKey(first, 0)).FirstOrDefault().Key is { } key
             && ParseVoteKey(key).Name is var name && name.Length == first.Length ? name : null;
 
-    /// <summary>Reads the checkpoints, whose states have the format of <see cref="WPaxosWire.WriteTied"/>.</summary>
+    /// <summary>Reads the checkpoints, in the format of <see cref="WPaxosWire.WriteWithHeader"/>.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
     public static IEnumerable<(Place Place, ReadOnlyMemory<byte> State)> ReadStates(
         IJournalStore store, ObjectKey first = default) => ParseStates(store.Read(StateTable, first.Bytes));

@@ -54,6 +54,9 @@ internal sealed record WPaxosOptions : ProtocolOptions
     /// <summary>Whether a round goes only to a quorum at first, instead of whole zones.</summary>
     internal bool IsThrifty { get; }
 
+    /// <summary>Whether <see cref="Epoch.Level"/> limits the formats. Otherwise the newest are always used.</summary>
+    internal bool HasLevels { get; init; }
+
     /// <summary>Whether the replica takes part in sweeps of deleted keys.</summary>
     internal bool Reclaims { get; init; }
 

@@ -114,6 +114,11 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
             cluster.Coverage.Votes++;
             cluster.Report(Moment.Vote, replica);
         }
+
+        if (!system.IsDead && share is { Kind: SlotShareKind.Part } && ballot.Owner == replica)
+        {
+            cluster.Report(Moment.Held, replica);
+        }
     }
 
     public void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, Batch batch)
@@ -184,9 +189,11 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
 
         cluster.Checks.Executed(replica, LifeOf(log), slot, batch, share);
         cluster.Checks.TookEffect(replica, LifeOf(log), slot, batch, effects);
-        if (effects.IsFirst && share is { Kind: SlotShareKind.Commit } commit)
+        var commits = false;
+        if (effects.IsFirst && share is { Kind: SlotShareKind.Commit or SlotShareKind.Part } commit)
         {
             var group = cluster.Ledger.Committed(replica, log, commit.Attempt);
+            commits = group.Count > 0;
             group.ForEach(one => cluster.Checks.TookEffect(replica, LifeOf(log), slot, one.Command, one.Effects));
             cluster.Coverage["transactions that shared rounds"] += group.Count > 1 ? group.Count : 0;
         }
@@ -196,7 +203,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         cluster.Report(Moment.Execute, replica);
         if (share is { } known && effects.IsFirst)
         {
-            ReportShare(replica, known);
+            ReportShare(replica, known, commits);
         }
     }
 
@@ -211,10 +218,13 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
     /// <summary>
     /// Reports a transaction step at the replica that executed its slot first, which is nearly always its coordinator.
     /// </summary>
-    private void ReportShare(ReplicaId replica, SlotShare share)
+    /// <param name="commits">Whether this is the first slot in which the transaction takes effect.</param>
+    private void ReportShare(ReplicaId replica, SlotShare share, bool commits)
     {
         var (name, moment) = share.Kind switch
         {
+            SlotShareKind.Part when commits => ("commits of transactions", Moment.Committed),
+            SlotShareKind.Part => ("further parts", Moment.Released),
             SlotShareKind.Hold => ("holds", Moment.Held),
             SlotShareKind.Commit => ("commits of transactions", Moment.Committed),
             SlotShareKind.Release => ("releases", Moment.Released),

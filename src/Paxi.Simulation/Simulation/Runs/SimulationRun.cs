@@ -39,8 +39,8 @@ public sealed class SimulationRun : IDisposable
     /// <summary>One in this many runs starts with empty replicas that must bootstrap the cluster.</summary>
     private const int BootstrapOneIn = 4;
 
-    /// <summary>The highest level at which the journal of <c>wpaxos</c> has no logs.</summary>
-    private const int LevelWithoutLogs = 5;
+    /// <summary>The level of a cluster whose upgrade from the previous release is not finished.</summary>
+    private const int PreviousLevel = 6;
 
     private readonly RunContext _run;
     private readonly SimulatedCluster _cluster;
@@ -140,7 +140,7 @@ public sealed class SimulationRun : IDisposable
 
             // Clusters stay at an earlier level until their upgrade is finished.
             SupportedLevel = options.Level
-                ?? (random.Fork("level").Next(4) == 0 ? LevelWithoutLogs : Epoch.HighestLevel),
+                ?? (random.Fork("level").Next(4) == 0 ? PreviousLevel : Epoch.HighestLevel),
             Seed = random.Fork("world").NextUInt64(),
             ZoneSizes = sizes,
             SpareZones = plan.HasSpares ? 1 : 0,

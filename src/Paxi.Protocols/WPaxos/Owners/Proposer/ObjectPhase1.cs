@@ -49,6 +49,9 @@ internal sealed class ObjectPhase1
     /// <summary>The last slot up to which some acceptor knows the log to be decided.</summary>
     public long Decided { get; private set; }
 
+    /// <summary>The last slot that an acceptor, or the proposer of a reported vote, knew to be decided.</summary>
+    public long KnownDecided { get => Math.Max(field, Decided); private set; }
+
     /// <summary>
     /// The last slot that is not proposed again, which is the last one that a checkpoint covers. As a precaution, it
     /// also includes any decided slot for which no vote was reported, although a quorum rules that out.
@@ -103,6 +106,7 @@ internal sealed class ObjectPhase1
         foreach (var vote in promise.Votes.Where(vote => vote.Place.Slot > _covered))
         {
             var place = vote.Place;
+            KnownDecided = Math.Max(KnownDecided, vote.Decided);
             ref var known = ref _votes.Set(place.Slot);
             ref var ballot = ref _ballots.Set(place.Slot);
             if (known is null || place.Ballot > ballot)
@@ -125,6 +129,9 @@ internal sealed class ObjectPhase1
         _nextSlots[member] = promise.Votes[^1].Place.Slot + 1;
         return PromiseOutcome.AskNext;
     }
+
+    /// <summary>Records that the slots up to this one are decided. Any source will do, also after the quorum.</summary>
+    public void NoteDecided(long slot) => KnownDecided = Math.Max(KnownDecided, slot);
 
     /// <summary>The vote with the highest ballot in that slot; null if none was reported.</summary>
     public Proposal? VoteIn(long slot) => _votes.Contains(slot) ? _votes[slot] : null;

@@ -24,7 +24,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
 
     public int Open => (int)(Last - Decided);
 
-    /// <summary>The last slot of this ballot with a transaction's prepare (hold) or commit; 0 if none.</summary>
+    /// <summary>The last slot of this ballot with a transaction's part, hold or commit; 0 if none.</summary>
     public long LastLockingSlot { get; private set; }
 
     /// <summary>The size of the open proposals.</summary>
@@ -46,13 +46,13 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
         if (proposal.Decided < LastLockingSlot)
         {
             throw new InvariantException(
-                "a proposal follows a hold or a commit only when that is decided",
+                "a proposal follows a part, a hold or a commit only when that is decided",
                 $"slot {slot} of object {key} is proposed while slot {LastLockingSlot} is open");
         }
 
         _open.Set(slot) = new Entry { Proposal = proposal, Requests = requests, IsOwn = isOwn };
         Bytes += proposal.Size;
-        LastLockingSlot = proposal.Share is { Ties: true } ? slot : LastLockingSlot;
+        LastLockingSlot = proposal.Share is { NeedsOtherLogs: true } ? slot : LastLockingSlot;
     }
 
     public Proposal[] OpenProposals() =>

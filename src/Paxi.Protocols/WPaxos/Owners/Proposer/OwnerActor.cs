@@ -135,6 +135,9 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case Promise promise when _state is OwnerState.Elected elected:
                 OnLatePromise(elected, promise);
                 break;
+            case Promise promise when _state is Ownership ownership && promise.Object == Key:
+                ownership.NoteDecided(promise.Decided);
+                break;
             case AwaitingLease.CheckDue when _state is AwaitingLease awaiting:
                 BeginPhase2OrWait(awaiting);
                 break;
@@ -155,6 +158,12 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
                 break;
             case Unreserve unreserve:
                 OnUnreserve(unreserve);
+                break;
+            case RecheckDoubt recheck:
+                (_state as Ownership)?.ReportDoubt(recheck.Failures);
+                break;
+            case CleanUp cleanup:
+                (_state as Ownership)?.CleanUp(cleanup);
                 break;
             case TrimSessions trim:
                 (_state as Ownership)?.Trim(trim);
@@ -343,10 +352,14 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         }
     }
 
-    /// <summary>A promise after the quorum matters if it is the previous owner's, whose lease it ends.</summary>
+    /// <summary>
+    /// A promise after the quorum matters if it is the previous owner's. It ends that replica's lease, and tells whether
+    /// its last part is decided.
+    /// </summary>
     private void OnLatePromise(OwnerState.Elected elected, Promise promise)
     {
         elected.Lease.OnPromise(promise);
+        elected.Promises.NoteDecided(promise.Object == Key ? promise.Decided : 0);
         if (elected is AwaitingLease { IsOver: true } awaiting)
         {
             Timers.Cancel(AwaitingLease.CheckDue.Instance);
@@ -457,6 +470,11 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         if (unreserve.IsStale && _state is Ownership or OwnerState.Elected)
         {
             _losses++;
+            BecomeIdle([]);
+        }
+        else if (_state is Ownership { IsInJointRound: true })
+        {
+            // The round has failed, and this ballot can neither decide the part alone nor replace it (rule 2).
             BecomeIdle([]);
         }
         else

@@ -8,8 +8,8 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>
 /// Phase 2 of one object in one ballot, like a Raft leader's term. It first proposes the votes that phase 1 found
 /// again, and then the waiting requests. Requests wait while the <see cref="TransactionLock"/> blocks them. That is so
-/// while a transaction has reserved the object, or while its record (a <see cref="Share"/>) in the last slot may lock
-/// ("tie") the object.
+/// while a transaction has reserved the object, while a part is in doubt, or while the last slot may lock ("tie") the
+/// object.
 /// </summary>
 internal sealed class Ownership : OwnerState
 {
@@ -65,6 +65,9 @@ internal sealed class Ownership : OwnerState
     /// <summary>Whether the ballot and the last slot are all that must be kept to <see cref="Resume"/> later.</summary>
     public bool IsAtRest => Slots.Open == 0 && _recovery is null && !_lock.MayBeTied;
 
+    /// <summary>Whether a part is proposed that only the coordinator can declare decided.</summary>
+    public bool IsInJointRound => _lock.IsInJointRound;
+
     public TieInquiry? Inquiry => _lock.Inquiry;
 
     /// <summary>The value of <c>HasNewSlot</c> when the object was last passivated.</summary>
@@ -87,6 +90,7 @@ internal sealed class Ownership : OwnerState
     {
         // A vote that conflicts with a transaction's lock can never be decided, so it is not proposed again.
         promises.DiscardDeadVotes(learned.Executed, isTied: learned.Tie is not null);
+        promises.NoteDecided(learned.Executed);
 
         // The last slot determines the lock. If it has a plain vote that is not executed yet, the object is free.
         // Otherwise the learner must tell: now if nothing is recovered, or else when the recovered slots are decided.
@@ -130,6 +134,19 @@ internal sealed class Ownership : OwnerState
         {
             _trim = stamp with { Retired = trim.Retired };
             Fill();
+        }
+    }
+
+    /// <summary>The learner repeats the request, so it is dropped if it would have to wait.</summary>
+    public void CleanUp(CleanUp cleanup)
+    {
+        if (cleanup.Object == Key && _recovery is null && HasRoom && !_lock.BlocksRequests)
+        {
+            var share = new Share(ShareKind.Cleanup, default, [new Place(Key, default, 0)], Batch.NoOp, [])
+            {
+                Drops = cleanup.Drops,
+            };
+            Propose(Batch.NoOp, share, stamp: null, [], needsReply: false);
         }
     }
 
@@ -178,9 +195,17 @@ internal sealed class Ownership : OwnerState
 
         if (_recovery is not null)
         {
+            // A reservation has reported the doubt, so the coordinator resolves it even if the slot is now known.
+            if (found is { Share.Kind: ShareKind.Part } && (Slots.Last >= _recovery.KnownDecided || _lock.IsReserved))
+            {
+                _lock.Doubt(found);
+                return false;
+            }
+
+            _lock.EndDoubt();
+
             // Paxos, rule P2c: propose the vote with the highest ballot, or a no-op if the slot has none.
             Propose(found?.Batch ?? Batch.NoOp, found?.Share, found?.Stamp, [], needsReply: false, found?.Decided ?? 0);
-            _recovery = Slots.Last < _lastRecovered ? _recovery : null;
             return true;
         }
 
@@ -246,7 +271,8 @@ internal sealed class Ownership : OwnerState
         var proposal = WPaxosWire.WithCachedEncoding(
             new Proposal(place, batch, share, Math.Max(decided, Slots.Decided)) { Stamp = stamp });
         Slots.Add(proposal, requests, needsReply);
-        _host.TellRouter(new Offer(proposal, HasQueuedCommands: requests.Length > 0));
+        _recovery = Slots.Last < _lastRecovered ? _recovery : null;
+        _host.TellRouter(new Offer(proposal, HasQueuedCommands: requests.Length > 0) { IsJoint = IsInJointRound });
     }
 
     // Transactions. TransactionLock describes these operations.
@@ -256,7 +282,10 @@ internal sealed class Ownership : OwnerState
         if (_lock.TryAssignSlot(record))
         {
             var isOutcome = record.Share is { Kind: ShareKind.Commit or ShareKind.Refusal };
-            Propose(record.Batch, record.Share, Stamp, [], needsReply: isOutcome);
+
+            // A part must stay the same when a later epoch proposes it again.
+            var stamp = record.Share is { Kind: ShareKind.Part } ? null : Stamp;
+            Propose(record.Batch, record.Share, stamp, [], needsReply: isOutcome);
         }
     }
 
@@ -264,6 +293,7 @@ internal sealed class Ownership : OwnerState
     {
         _lock.OnUnreserved();
         Fill();
+        _lock.ReportDoubt(failures: 0);
     }
 
     public void OnTieKnown(TieKnown known)
@@ -272,7 +302,21 @@ internal sealed class Ownership : OwnerState
         {
             Fill();
         }
+
+        NoteDecided(known.Executed);
     }
+
+    /// <summary>Ends the doubt about a part in a slot up to this one.</summary>
+    public void NoteDecided(long slot)
+    {
+        if (_recovery is not null)
+        {
+            _recovery.NoteDecided(slot);
+            Fill();
+        }
+    }
+
+    public void ReportDoubt(int failures) => _lock.ReportDoubt(failures);
 
     public void ReportTie() => _lock.ReportTie();
 

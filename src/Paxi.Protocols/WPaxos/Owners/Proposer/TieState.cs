@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// What an owner knows about a tie: a transaction record in the last slot that locks the object.
-/// <see cref="TransactionLock"/> lists the transitions.
+/// What an owner knows about an unfinished transaction that blocks the object: a tie in the last slot, or a part in
+/// doubt in the next one. <see cref="TransactionLock"/> lists the transitions.
 /// </summary>
 internal abstract class TieState
 {
@@ -21,6 +21,11 @@ internal abstract class TieState
     public sealed class TiedTo(Share share) : TieState
     {
         public Share Share => share;
+    }
+
+    public sealed class InDoubt(Proposal vote) : TieState
+    {
+        public Proposal Vote => vote;
     }
 }
 

@@ -1,7 +1,7 @@
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Tracks whether a transaction keeps the owner from serving requests. It can do so in two ways.
+/// Tracks whether a transaction keeps the owner from serving requests. It can do so in three ways.
 /// <para>
 /// A <see cref="Reservation"/> is a lock in memory, held by this replica's coordinator. It is confirmed when all
 /// earlier proposals are decided. The coordinator then proposes its records one at a time, each with a
@@ -10,7 +10,11 @@ namespace Paxi.Protocols.WPaxos;
 /// <para>
 /// A tie is a lock in the log: the last slot has a prepare record (a hold) or a commit record. It outlasts a change of
 /// the owner, so the owner asks the learner about it. A tie without a reservation is reported to the router, which
-/// resolves the transaction. The owner's knowledge of the tie changes as follows:
+/// resolves the transaction.
+/// </para>
+/// <para>
+/// A part in doubt is a vote that phase 1 has found for the next slot. It is reported like a tie. The owner's knowledge
+/// changes as follows:
 /// </para>
 /// <code>
 /// Unknown    → TieInquiry      every proposal is decided, so the learner is asked
@@ -19,6 +23,8 @@ namespace Paxi.Protocols.WPaxos;
 /// TiedTo     → TieInquiry      requests have waited too long
 /// TiedTo     → Free, TiedTo    the learner reports another content of the last slot
 /// TiedTo     → Unknown         a reservation ends
+/// any        → InDoubt         the slots before such a part are decided
+/// InDoubt    → Unknown         its slot turns out to be decided
 /// any        → Unknown         the reserving transaction proposes
 /// </code>
 /// </summary>
@@ -34,6 +40,11 @@ internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState ini
 
     public readonly bool BlocksRequests => MayBeTied || host.Reservation is not null;
 
+    /// <summary>Whether the coordinator has been told the next slot, and so is the only one to fill it.</summary>
+    public readonly bool IsReserved => host.Reservation is { IsConfirmed: true };
+
+    public readonly bool IsInJointRound => _undecided is { Record.IsJoint: true };
+
     public readonly TieInquiry? Inquiry => _tie as TieInquiry;
 
     /// <summary>The record that ties the object, unless this replica's coordinator has reserved the object.</summary>
@@ -43,12 +54,45 @@ internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState ini
     public void Advance()
     {
         InquireIfUnknown();
-        var isTieKnown = _tie is TieState.Free or TieState.TiedTo;
+        var isTieKnown = _tie is TieState.Free or TieState.TiedTo or TieState.InDoubt;
         if (host.Reservation is { IsConfirmed: false } reservation && isTieKnown && slots.Open == 0)
         {
             reservation.IsConfirmed = true;
-            var record = (_tie as TieState.TiedTo)?.Share;
-            host.TellRouter(new Reserved(host.Start.Object, reservation.Number, slots.Ballot, slots.Decided, record));
+            host.TellRouter(new Reserved(host.Start.Object, reservation.Number, slots.Ballot, slots.Decided,
+                (_tie as TieState.TiedTo)?.Share, (_tie as TieState.InDoubt)?.Vote));
+        }
+    }
+
+    /// <summary>Blocks the object for the part that is the highest vote in its next slot.</summary>
+    public void Doubt(Proposal vote)
+    {
+        if (slots.Open == 0 && _tie is not TieState.InDoubt)
+        {
+            _tie = new TieState.InDoubt(vote);
+
+            // The announcement of the part's proposer is often on its way.
+            host.TellRole(WPaxosRoles.Learner, new TieQuery(host.Start.Object, vote.Place.Slot));
+            ReportDoubt(failures: 0);
+        }
+
+        Advance();
+    }
+
+    public void EndDoubt()
+    {
+        if (_tie is TieState.InDoubt { Vote.Share.Id: var id })
+        {
+            _tie = TieState.Unknown.Instance;
+            host.TellRouter(new DoubtEnded(id));
+        }
+    }
+
+    /// <summary>Asks the router to resolve a part in doubt, unless a reservation will report it.</summary>
+    public readonly void ReportDoubt(int failures)
+    {
+        if (host.Reservation is null && _tie is TieState.InDoubt { Vote.Share: { } part })
+        {
+            host.TellRouter(new Blocked(host.Start.Object, part, failures));
         }
     }
 
@@ -88,9 +132,10 @@ internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState ini
     {
         if (_tie is TieState.TiedTo tied)
         {
-            host.TellRouter(new Tied(host.Start.Object, tied.Share));
+            host.TellRouter(new Blocked(host.Start.Object, tied.Share));
         }
 
+        ReportDoubt(failures: 0);
         InquireIfUnknown();
     }
 
@@ -133,7 +178,7 @@ internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState ini
         _tie = share is null ? TieState.Free.Instance : new TieState.TiedTo(share);
         if (share is not null && host.Reservation is null)
         {
-            host.TellRouter(new Tied(host.Start.Object, share));
+            host.TellRouter(new Blocked(host.Start.Object, share));
         }
     }
 }

@@ -5,8 +5,8 @@ using Paxi.Actors.Rounds;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Counts the votes for one <see cref="Accepts"/>, which has proposals for any number of objects.</summary>
-/// <param name="owners">The owner actor of each proposal.</param>
-internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters voters, VoteSet targets)
+/// <param name="owners">The owner actor of each proposal; null for a part in a joint round.</param>
+internal sealed class VoteRound(Accepts accepts, IActorRef?[] owners, KeyVoters voters, VoteSet targets)
     : Round(accepts.Round, accepts)
 {
     /// <summary>A larger round is retransmitted with exponential backoff, so that duplicates do not pile up.</summary>
@@ -58,7 +58,8 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
     public VoteSet VotesFor(int index) => Answered.Except(_refused?.GetValueOrDefault(index) ?? VoteSet.Empty);
 
     /// <summary>Notifies the owner actor of each proposal that has just reached a quorum.</summary>
-    public void Decide()
+    /// <param name="onPartVoted">Is called instead for a part in a joint round, with the round's targets.</param>
+    public void Decide(Action<Proposal, VoteSet> onPartVoted)
     {
         var quorums = voters.Quorums;
         if (!quorums.IsPhase2Quorum(Answered))
@@ -72,8 +73,16 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
             {
                 _isDecided[index] = true;
                 Undecided--;
-                var place = Accepts.Proposals[index].Place;
-                owners[index].Tell(new SlotDecided(place.Ballot, place.Slot, Targets), ActorRefs.NoSender);
+                var proposal = Accepts.Proposals[index];
+                if (owners[index] is { } owner)
+                {
+                    var (_, ballot, slot) = proposal.Place;
+                    owner.Tell(new SlotDecided(ballot, slot, Targets), ActorRefs.NoSender);
+                }
+                else
+                {
+                    onPartVoted(proposal, Targets);
+                }
             }
         }
     }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Rounds;
 
 namespace Paxi.Protocols.WPaxos;
@@ -8,8 +9,10 @@ namespace Paxi.Protocols.WPaxos;
 /// one message and one disk sync. It counts the answers, and retransmits.
 /// </summary>
 /// <param name="onDecided">Called when all proposals of a round are decided.</param>
+/// <param name="onPartVoted">Called when a part in a joint round has a quorum, with the round's targets.</param>
 internal sealed class VoteRounds(
-    RouterContext router, OwnerPool owners, Announcer announcer, Action<VoteRound> onDecided)
+    RouterContext router, OwnerPool owners, Announcer announcer, Action<VoteRound> onDecided,
+    Action<Proposal, VoteSet> onPartVoted)
 {
     /// <summary>The size limit of a round or an announcement.</summary>
     public const int MaxBytes = 1 << 20;
@@ -21,7 +24,7 @@ internal sealed class VoteRounds(
     private const int MaxProbeBytes = 64 << 10;
 
     private readonly OpenRounds<VoteRound> _rounds = new(router.Replica);
-    private readonly RoundBatcher<(Proposal Proposal, IActorRef Owner)> _offers =
+    private readonly RoundBatcher<(Proposal Proposal, IActorRef? Owner)> _offers =
         new(router, static offer => offer.Proposal.Size);
 
     /// <summary>The number of rounds in flight.</summary>
@@ -41,7 +44,7 @@ internal sealed class VoteRounds(
             owners.ReduceWaiting(offer.Proposal.Place.Object, offer.Proposal.Batch.Count);
         }
 
-        _offers.Add(offer.Proposal.Place.Object, (offer.Proposal, owner));
+        _offers.Add(offer.Proposal.Place.Object, (offer.Proposal, offer.IsJoint ? null : owner));
     }
 
     public void Send()
@@ -52,11 +55,11 @@ internal sealed class VoteRounds(
         }
     }
 
-    private void SendRound(KeyVoters voters, ReadOnlySpan<(Proposal Proposal, IActorRef Owner)> offers)
+    private void SendRound(KeyVoters voters, ReadOnlySpan<(Proposal Proposal, IActorRef? Owner)> offers)
     {
         var count = offers.Length;
         var proposals = new Proposal[count];
-        var proposers = new IActorRef[count];
+        var proposers = new IActorRef?[count];
         var bytes = 0;
         for (var index = 0; index < count; index++)
         {
@@ -95,7 +98,7 @@ internal sealed class VoteRounds(
             owners.SeeBallot(refused.Object, refused.Promised);
         }
 
-        round.Decide();
+        round.Decide(onPartVoted);
         if (round.Undecided == 0)
         {
             _rounds.End(round);

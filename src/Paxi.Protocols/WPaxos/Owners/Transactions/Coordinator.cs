@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using static Paxi.Protocols.WPaxos.TransactionStep;
@@ -9,22 +10,21 @@ using static Paxi.Protocols.WPaxos.TransactionStep;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Runs transactions over several objects as a two-phase commit, and settles (completes or abandons) those that were
-/// left unfinished. The first object, the primary, gets the commit record, and each other one a prepare record, called
-/// a hold. Either record locks (ties) its object. "Transactions" in WPaxosMessages.cs has the safety argument.
+/// Runs transactions over several objects, and settles (completes or abandons) those that were left unfinished.
+/// "Transactions" in WPaxosMessages.cs has the safety argument. A client's transaction first waits in the
+/// <see cref="TransactionQueue"/>, and an attempt serves a whole group.
 /// <code>
-/// ClientTransaction   Reserving → Reading → PlacingHolds → Committing → Executing → Releasing → Closing
-///                                 Reading → Closing                 if it is too large or spans placement rules
-/// Settlement          Reserving → Releasing → Closing               if the primary has the commit
-///                     Reserving → Fencing → Releasing               if it has not; the holds are abandoned
+/// ClientTransaction   Reserving → Reading → JointRounds      or TwoPhaseCommit at feature level 6
+///                     Reserving → Closing                    if it is refused
+/// Settlement          Reserving → PartRecovery               or TwoPhaseCommit for a tie
 /// </code>
-/// From feature level 6 on, a client's transaction first waits in the <see cref="TransactionQueue"/>, and an attempt
-/// serves a whole group. An attempt fails in any step if it loses an object or makes no progress. After a backoff, its
-/// transactions are routed again, and a settlement begins again if <see cref="Rechecking"/> shows that it is needed.
-/// ContendedObjects.cs shows why transactions do not abort each other forever.
+/// An attempt fails if it loses an object or makes no progress. After a backoff, its transactions are routed again, and
+/// a settlement begins again if it is still needed. ContendedObjects.cs shows why transactions do not abort each other
+/// forever.
 /// </summary>
 internal sealed class Coordinator(
     RouterContext router, OwnerPool owners, Routes routes, Reservations reservations, TransactionMoves moves)
+    : IAttemptHost
 {
     /// <summary>The limit for the transactions that wait for objects or are in progress.</summary>
     private const int MaxTransactions = 1024;
@@ -48,8 +48,8 @@ internal sealed class Coordinator(
     /// <summary>The election timeouts for which an attempt may make no progress, and a transaction may wait.</summary>
     private const int ProgressTimeouts = 3;
 
-    /// <summary>The <see cref="Epoch.Level"/> from which all replicas can execute groups of transactions.</summary>
-    private const int GroupLevel = 6;
+    /// <summary>The <see cref="Epoch.Level"/> of the two-phase commit. Parts need a higher one.</summary>
+    private const int TwoPhaseLevel = 6;
 
     private readonly TransactionQueue _queue = new();
     private readonly TransactionRoutes _routing = new(router, owners, routes, moves);
@@ -62,8 +62,9 @@ internal sealed class Coordinator(
     /// </summary>
     private readonly HashSet<(ulong Session, long Sequence)> _commands = [];
 
-    /// <summary>The attempts whose question to the learner waits for the next flush.</summary>
-    private readonly List<Transaction> _toAsk = [];
+    /// <summary>The messages that must reach the learner after the decisions, and so wait for the next flush.</summary>
+    private readonly List<object> _toLearner = [];
+
     private long _lastNumber;
 
     /// <summary>The sum of <see cref="Transaction.ParallelObjects"/> of the running transactions.</summary>
@@ -81,8 +82,13 @@ internal sealed class Coordinator(
 
     public long Failed { get; private set; }
 
-    /// <summary>The log of a cluster without an ID has no refusals and no <see cref="Share.IsBrief"/> holds.</summary>
-    private bool HasClusterId => router.Replica.Epoch.Identity is not null;
+    private int Level => router.Options.HasLevels ? router.Replica.Epoch.Level : Epoch.HighestLevel;
+
+    private JointRounds Rounds => field ??= new(this, owners);
+
+    private PartRecovery Recovery => field ??= new(this, router, owners, Rounds);
+
+    private TwoPhaseCommit TwoPhase => field ??= new(this, router, owners);
 
     /// <summary>Returns false if the message is not about a transaction.</summary>
     public bool Receive(object message)
@@ -95,18 +101,32 @@ internal sealed class Coordinator(
             case PutDone done:
                 OnPutDone(done);
                 return true;
-            case StatesKnown known:
-                OnStatesKnown(known);
-                return true;
             case GroupTried tried:
                 OnGroupTried(tried);
                 return true;
+            case ReceiptKnown known:
+                if (_running.GetValueOrDefault(known.Number) is Settlement recovery)
+                {
+                    Recovery.OnReceiptKnown(recovery, known.HasReceipt);
+                }
+
+                return true;
             case TieKnown known:
                 SettleIfStillTied(known);
-                ReleaseIfExecuted(known);
+                if (reservations.HolderOf(known.Object) is { } holder)
+                {
+                    TwoPhase.ReleaseIfExecuted(holder, known);
+                }
+
                 return true;
-            case Tied tied:
-                OnTied(tied);
+            case Blocked blocked:
+                OnBlocked(blocked);
+                return true;
+            case DoubtEnded ended:
+                OnSettled(ended.Id);
+                return true;
+            case CleanupsDue due:
+                OnCleanupsDue(due);
                 return true;
             case Claims claims:
                 if (router.IsFromMember(claims.From))
@@ -131,7 +151,11 @@ internal sealed class Coordinator(
         var transaction = new TransactionRequest(objects, request, router.Now);
         if (!_commands.Contains(transaction.Command))
         {
-            Route(_routing.ExplainMixedRules(objects) is { } reason ? transaction.RefusedFor(reason) : transaction);
+            var refusal = Level < TwoPhaseLevel
+                ? "the cluster's feature level is too low for a transaction over several keys; "
+                    + "upgrade all replicas, and run `paxi upgrade finish`"
+                : _routing.ExplainMixedRules(objects);
+            Route(refusal is null ? transaction : transaction.RefusedFor(refusal));
         }
     }
 
@@ -155,14 +179,11 @@ internal sealed class Coordinator(
     private bool HasRoomFor(ObjectKey[] objects) => Count < MaxTransactions
         + (Array.Exists(objects, key => reservations.HasQueue(key) || _queue.IsWanted(key)) ? 0 : UnqueuedReserve);
 
-    private bool MayBeGrouped(TransactionRequest transaction) =>
-        router.Replica.Epoch.Level >= GroupLevel && transaction.Refusal is null;
-
     private void Admit(TransactionRequest transaction)
     {
         owners.Waiting += transaction.Request.Batch.Count;
         _commands.Add(transaction.Command);
-        if (MayBeGrouped(transaction) && _queue.TryAdd(transaction))
+        if (transaction.Refusal is null && _queue.TryAdd(transaction))
         {
             Array.ForEach(transaction.Objects, key => _routing.OnQueued(key, transaction, _queue.UserOf(key)));
         }
@@ -182,7 +203,7 @@ internal sealed class Coordinator(
     {
         var attempt = new ClientTransaction(++_lastNumber, group);
         _running.Add(attempt.Number, attempt);
-        if (MayBeGrouped(group[0]))
+        if (group[0].Refusal is null)
         {
             _queue.Occupy(attempt);
         }
@@ -245,8 +266,14 @@ internal sealed class Coordinator(
         {
             var startsPhase1 = !owners.Table[key].IsOwned && owners.Table.Find(key) is not { IsPreparing: true };
             transaction.SerialObjects += startsPhase1 ? 1 : 0;
-            owners.Claim(key)
-                .Tell(new Reserve(transaction.Number, IsFirst: transaction.Reserved.Count == 0), router.Actor);
+            var owner = owners.Claim(key);
+            if (transaction is Settlement { IsOfParts: true, Share.Places: var named })
+            {
+                // No acceptor may know that ballot any longer, because a sweep may have erased the object.
+                owner.Tell(new BallotSeen(key, named[transaction.Reserved.Count].Ballot), router.Actor);
+            }
+
+            owner.Tell(new Reserve(transaction.Number, IsFirst: transaction.Reserved.Count == 0), router.Actor);
         }
         else if (transaction is ClientTransaction client)
         {
@@ -265,76 +292,87 @@ internal sealed class Coordinator(
         }
 
         transaction.Reserved.Add(reserved);
-        switch (transaction, reserved.Tie)
+        switch (transaction, reserved.Blocker)
         {
-            case (ClientTransaction, { } earlier):
+            // The end of a two-phase commit may need the next slot too.
+            case (ClientTransaction, not null) or (Settlement { IsOfParts: false }, { Kind: ShareKind.Part }):
                 Fail(transaction);
-                Settle(reserved.Object, earlier, failures: 0);
+                Settle(reserved.Object, reserved.Blocker!, failures: 0);
                 return;
-            case (Settlement settlement, { Kind: ShareKind.Commit } commit) when commit.Id == settlement.Id:
-                settlement.LearnCommit(commit);
+            case (Settlement settlement, { } share) when share.Id == settlement.Id && settlement.Reserved.Count == 1:
+                settlement.LearnPrimary(share);
                 break;
             default:
                 break;
         }
 
-        if (transaction.Reserved.Count < transaction.Objects.Length)
+        if (transaction.Reserved.Count == transaction.Objects.Length)
         {
-            if (!TryRedirect(transaction))
-            {
-                ReserveNext(transaction);
-            }
+            OnAllReserved(transaction);
         }
-        else if (transaction is Settlement settlement)
+        else if (!TryRedirect(transaction))
         {
-            Resolve(settlement);
-        }
-        else
-        {
-            WaitForLearner(transaction, new Reading());
+            ReserveNext(transaction);
         }
     }
 
-    // Reading and Executing, in which the learner is asked.
-
-    private void WaitForLearner(Transaction transaction, TransactionStep step)
+    private void OnAllReserved(Transaction transaction)
     {
-        transaction.Step = step;
-        _toAsk.Add(transaction);
+        Settled += transaction is Settlement ? 1 : 0;
+        switch (transaction)
+        {
+            case Settlement { IsOfParts: true } recovery:
+                Recovery.Begin(recovery);
+                break;
+            case Settlement settlement:
+                TwoPhase.Settle(settlement);
+                break;
+            case ClientTransaction { Requests: [{ Refusal: { } reason, Request.Batch: var command }] }:
+                // A refusal must be decided, because another attempt may have taken effect, or could still do so.
+                transaction.Step = new Closing();
+                var place = transaction.Places(after: 1)[0];
+                Propose(transaction, 0, command, GroupShares.Refusal(IdOf(transaction), place, reason));
+                break;
+            case ClientTransaction group:
+                var commands = Array.ConvertAll(group.Requests, static one => (one.Objects, one.Request.Batch));
+                var query = new GroupQuery(IdOf(group), group.Places(after: 0), GroupShares.MaxStateBytes, commands);
+                AskLearner(group, new Reading(), query);
+                break;
+            default:
+                break;
+        }
+    }
+
+    // The steps that wait for the learner.
+
+    public void AskLearner(Transaction attempt, TransactionStep step, object question)
+    {
+        attempt.Step = step;
+        attempt.Question = question;
+        TellLearnerAtFlush(question);
+    }
+
+    public void Answer(ClientTransaction group, Place primary)
+    {
+        Committed += group.Requests.Length;
+        TellLearnerAtFlush(new Executed(primary.Slot, primary.Ballot, primary.Slot, group.Results));
+    }
+
+    private void TellLearnerAtFlush(object message)
+    {
+        _toLearner.Add(message);
         router.Flusher.Queue();
     }
 
     /// <summary>Call this after the learner has been sent the decisions.</summary>
     public void OnFlush()
     {
-        foreach (var transaction in _toAsk)
-        {
-            if (transaction is ClientTransaction { Step: Executing { Primary: var commit }, Results: { } results })
-            {
-                router.Tell(WPaxosRoles.Learner, new Executed(commit.Slot, commit.Ballot, commit.Slot, results));
-            }
-
-            AskLearner(transaction);
-        }
-
-        _toAsk.Clear();
+        _toLearner.ForEach(message => router.Tell(WPaxosRoles.Learner, message));
+        _toLearner.Clear();
         BeginGroups();
     }
 
-    private void AskLearner(Transaction transaction) => router.Tell(WPaxosRoles.Learner, transaction switch
-    {
-        ClientTransaction { Step: Reading, Requests: [var first, ..] } group when MayBeGrouped(first) =>
-            group.Query ??= new GroupQuery(IdOf(group), group.Places(after: 0), TransactionShares.MaxStateBytes,
-                Array.ConvertAll(group.Requests, static one => (one.Objects, one.Request.Batch))),
-
-        // A brief hold needs a dry run. With two objects, only one is held, so it would save nothing.
-        ClientTransaction { Step: Reading, Requests: [var only] } client =>
-            new StatesQuery(client.Number, client.Places(after: 0), TransactionShares.MaxStateBytes,
-                Tried: client.Objects.Length > 2 && HasClusterId ? only.Request.Batch : null),
-        _ => new TieQuery(transaction.Objects[0], 0),
-    });
-
-    private TransactionId IdOf(ClientTransaction attempt) => new(router.Start, attempt.Number);
+    private TransactionId IdOf(Transaction attempt) => new(router.Start, attempt.Number);
 
     private void OnGroupTried(GroupTried tried)
     {
@@ -343,89 +381,58 @@ internal sealed class Coordinator(
             return;
         }
 
-        var shares = new GroupShares(IdOf(group), group.Places(after: 1), tried);
+        var parts = GroupShares.Parts(IdOf(group), group.Places(after: 1), tried);
         var count = Math.Max(tried.Count, 1);
         _queue.Return(group.Requests[count..]);
         group.Requests = group.Requests[..count];
-        if (shares.Refusal is { } reason)
+        if ((tried.Refusal ?? GroupShares.ExplainOversize(parts)) is { } reason)
         {
             End(group);
             Admit(group.Requests[0].RefusedFor(reason));
-        }
-        else
-        {
-            group.Results = tried.Results;
-            PlaceHolds(group, shares.Holds, new PlacingHolds(shares.Commit, GroupShares.Name(group.Requests)));
-        }
-    }
-
-    private void OnStatesKnown(StatesKnown known)
-    {
-        if (_running.GetValueOrDefault(known.Number) is not ClientTransaction { Step: Reading } transaction)
-        {
             return;
         }
 
-        var command = transaction.Requests[0].Request.Batch;
-        var shares = new TransactionShares(IdOf(transaction), command, transaction.Places(after: 1), known);
-        if (shares.Refusal(transaction.Requests[0].Refusal) is { } refusal)
+        group.Id = IdOf(group);
+        group.Results = tried.Results;
+        if (Level > TwoPhaseLevel)
         {
-            Refuse(transaction, refusal);
+            Rounds.Begin(group, parts, GroupShares.Name(group.Requests));
         }
         else
         {
-            PlaceHolds(transaction, shares.Holds, new PlacingHolds(shares.Commit(), command));
+            TwoPhase.Begin(group, parts, GroupShares.Name(group.Requests));
         }
     }
 
-    private void PlaceHolds(ClientTransaction transaction, Share[] holds, PlacingHolds step)
+    private void OnCleanupsDue(CleanupsDue due)
     {
-        ExtendDeadline(transaction);
-        (transaction.Id, transaction.Step) = (step.Commit.Id, step);
-        for (var index = 1; index < transaction.Objects.Length; index++)
+        foreach (var cleanup in due.Objects)
         {
-            transaction.Reserved[index] = transaction.Reserved[index] with { Tie = holds[index - 1] };
-            Propose(transaction, index, Batch.NoOp, holds[index - 1]);
-        }
-    }
-
-    /// <summary>
-    /// Proposes the refusal in the primary's log. It must not be reported without being decided, because another
-    /// attempt may have taken effect, or could do so once the objects have shrunk.
-    /// </summary>
-    private void Refuse(ClientTransaction transaction, Share refusal)
-    {
-        var request = transaction.Requests[0].Request;
-        if (HasClusterId)
-        {
-            ExtendDeadline(transaction);
-            transaction.Step = new Closing();
-            Propose(transaction, 0, request.Batch, refusal);
-        }
-        else
-        {
-            End(transaction);
-            router.Drop(request);
-        }
-    }
-
-    /// <summary>The commit is executed here first, so that the primary comes first in every observed order.</summary>
-    private void ReleaseIfExecuted(TieKnown known)
-    {
-        if (reservations.HolderOf(known.Object) is { Step: Executing executing } transaction
-            && known.Executed >= executing.Primary.Slot)
-        {
-            Release(transaction, isCommitted: true);
+            if (owners.Table[cleanup.Object].IsOwned && router.VotersOf(cleanup.Object).CanCommit)
+            {
+                owners.Claim(cleanup.Object).Tell(cleanup, router.Actor);
+            }
         }
     }
 
     // The steps that wait for proposals.
 
-    private void Propose(Transaction transaction, int index, Batch batch, Share? share)
+    public void Propose(Transaction attempt, int index, Batch batch, Share? share, bool isJoint = false)
     {
-        var key = transaction.Objects[index];
-        transaction.Undecided.Add(key);
-        owners.Tell(key, new Put(transaction.Number, batch, share));
+        var key = attempt.Objects[index];
+        ExtendDeadline(attempt);
+        attempt.Question = null;
+        attempt.Undecided.Add(key);
+        owners.Tell(key, new Put(attempt.Number, batch, share) { IsJoint = isJoint });
+    }
+
+    /// <param name="notified">The members that were asked to vote.</param>
+    public void OnPartVoted(Proposal part, VoteSet notified)
+    {
+        if (reservations.HolderOf(part.Place.Object) is { } attempt)
+        {
+            Rounds.OnQuorum(attempt, part, notified);
+        }
     }
 
     private void OnPutDone(PutDone done)
@@ -436,102 +443,44 @@ internal sealed class Coordinator(
         }
 
         ExtendDeadline(transaction);
-        var isReleased = transaction.Step is Releasing;
-        if (transaction.Undecided.Count == 0)
+        if (transaction is Settlement settlement ? !settlement.IsOfParts : Level == TwoPhaseLevel)
         {
-            Advance(transaction, done.Slot);
+            TwoPhase.OnDecided(transaction, done);
         }
-
-        if (isReleased)
+        else if (transaction.Undecided.Count == 0)
         {
-            Unreserve(transaction, done.Object);
+            OnAllDecided(transaction);
         }
     }
 
-    /// <summary>Begins the next step, now that all proposals of this one are decided.</summary>
-    /// <param name="slot">The slot of the last one.</param>
-    private void Advance(Transaction transaction, long slot)
+    private void OnAllDecided(Transaction transaction)
     {
-        switch (transaction, transaction.Step)
+        if (transaction is Settlement recovery)
         {
-            case (_, PlacingHolds holding):
-                transaction.Step = new Committing(holding.Commit.Primary);
-                Propose(transaction, 0, holding.Command, holding.Commit);
-                break;
-            case (ClientTransaction client, Committing { Primary: var primary }):
-                if (slot != primary.Slot)
-                {
-                    throw new InvariantException("a commit is decided in the slot that its holds name",
-                        $"they name slot {primary.Slot} of {primary.Object}, and it is in {slot}");
-                }
-
-                Committed += client.Requests.Length;
-                WaitForLearner(transaction, new Executing(primary));
-                break;
-            case (Settlement, Fencing):
-                Release(transaction, isCommitted: false);
-                break;
-            case (_, Releasing releasing):
-                Close(transaction, releasing.IsCommitted);
-                break;
-            case (_, Closing):
-                End(transaction);
-                break;
-            default:
-                break;
-        }
-    }
-
-    private void Release(Transaction transaction, bool isCommitted)
-    {
-        ExtendDeadline(transaction);
-        transaction.Step = new Releasing(isCommitted);
-        for (var index = 1; index < transaction.Objects.Length; index++)
-        {
-            if (transaction.Reserved[index].Tie is { Kind: ShareKind.Hold } hold && hold.Id == transaction.Id)
-            {
-                var (batch, kind) = isCommitted ? (hold.Command, ShareKind.Release) : (Batch.NoOp, ShareKind.Abandon);
-                Propose(transaction, index, batch, hold.Of(kind));
-            }
+            Recovery.End(recovery);
+            return;
         }
 
-        if (!isCommitted)
+        // The learner answers a refusal when it executes it.
+        if (transaction is ClientTransaction { Requests: [{ Refusal: null }, ..] } group)
         {
-            // Each brief hold is abandoned by a separate settlement, which must reserve the primary first.
-            Unreserve(transaction, transaction.Objects[0]);
+            Answer(group, group.Places(after: 1)[0]);
         }
 
-        if (transaction.Undecided.Count == 0)
-        {
-            Close(transaction, isCommitted);
-        }
-    }
-
-    private void Close(Transaction transaction, bool isCommitted)
-    {
-        if (transaction is Settlement)
-        {
-            _backOffs.OnSettled(transaction.Id);
-        }
-
-        if (isCommitted)
-        {
-            transaction.Step = new Closing();
-            Propose(transaction, 0, Batch.NoOp, null);
-        }
-        else
-        {
-            End(transaction);
-        }
+        End(transaction);
     }
 
     // Settling a transaction that was left unfinished.
 
-    private void OnTied(Tied tied)
+    public void OnSettled(TransactionId? id) => _backOffs.OnSettled(id);
+
+    public void OnConfirmed(Confirmed confirmed) => Recovery.OnConfirmed(confirmed);
+
+    private void OnBlocked(Blocked blocked)
     {
-        if (owners.FindSender(tied.Object) is not null)
+        if (owners.FindSender(blocked.Object) is not null)
         {
-            Settle(tied.Object, tied.Share, failures: 0);
+            Settle(blocked.Object, blocked.Share, blocked.Failures);
         }
     }
 
@@ -539,7 +488,8 @@ internal sealed class Coordinator(
     /// Begins to settle a transaction. Two replicas that did so at once would steal its objects from each other, so the
     /// claimant of the objects tries first, or else the replica that began the transaction, or its substitute.
     /// </summary>
-    /// <param name="found">The object that was found tied.</param>
+    /// <param name="found">The object that was found blocked.</param>
+    /// <param name="tie">Its part in doubt, or the hold or commit in its last slot.</param>
     private void Settle(ObjectKey found, Share tie, int failures)
     {
         if (_running.Values.Concat(_backOffs.Settlements)
@@ -571,52 +521,6 @@ internal sealed class Coordinator(
         }
     }
 
-    /// <summary>All objects are reserved, so the commit's slot at the primary now determines the outcome.</summary>
-    private void Resolve(Settlement settlement)
-    {
-        var places = settlement.Share.Places;
-        for (var index = 1; settlement.IsCommitted && index < places.Count; index++)
-        {
-            // Phase 1 in a higher ballot finds every decided hold, unless it was lost with its zone or erased.
-            var (reserved, hold) = (settlement.Reserved[index], places[index]);
-            var mayBeLost = router.Replica.Epoch.Generation is { LastLoss: not null } or { SweepId: not 0 };
-            if (reserved.Decided < hold.Slot && !(mayBeLost && reserved.Ballot > hold.Ballot))
-            {
-                // There is a hold that this replica does not know of, so another replica owns the object now.
-                Unreserve(settlement, settlement.Objects[index], isStale: true);
-                Fail(settlement);
-                if (mayBeLost)
-                {
-                    owners.SeeBallot(hold.Object, hold.Ballot);
-                }
-
-                return;
-            }
-        }
-
-        Settled++;
-        Fence(settlement, settlement.Reserved[0].Decided);
-    }
-
-    /// <summary>
-    /// Makes sure that a missing commit can never be decided, by deciding a no-op in the primary's next slot. That is
-    /// normally the commit's slot, because all earlier ones were decided before the transaction. If the no-op is
-    /// decided in an earlier slot, the primary's log was erased or lost, together with any commit.
-    /// </summary>
-    /// <param name="last">The last slot of the primary.</param>
-    private void Fence(Settlement settlement, long last)
-    {
-        if (!settlement.IsCommitted && last < settlement.Share.Primary.Slot)
-        {
-            settlement.Step = new Fencing();
-            Propose(settlement, 0, Batch.NoOp, null);
-        }
-        else
-        {
-            Release(settlement, settlement.IsCommitted);
-        }
-    }
-
     /// <summary>
     /// Another replica may have settled the transaction during the backoff, unknown to the owner actor.
     /// </summary>
@@ -640,7 +544,7 @@ internal sealed class Coordinator(
 
     // Ending, failing and retrying.
 
-    private void Unreserve(Transaction transaction, ObjectKey key, bool isStale = false)
+    public void Unreserve(Transaction transaction, ObjectKey key, bool isStale = false)
     {
         _queue.Free(key, transaction);
         FlushIfQueueHasChanged();
@@ -691,8 +595,9 @@ internal sealed class Coordinator(
         return true;
     }
 
-    private void End(Transaction transaction)
+    public void End(Transaction transaction)
     {
+        transaction.HasEnded = true;
         if (_running.Remove(transaction.Number))
         {
             _parallelObjects -= transaction.ParallelObjects ?? 0;
@@ -703,7 +608,8 @@ internal sealed class Coordinator(
             Array.ForEach(client.Requests, RemoveWaiting);
         }
 
-        foreach (var key in transaction.Objects)
+        // The primary is last, because the other objects may then move with it.
+        foreach (var key in Enumerable.Reverse(transaction.Objects))
         {
             Unreserve(transaction, key);
         }
@@ -731,17 +637,18 @@ internal sealed class Coordinator(
         }
 
         FlushIfQueueHasChanged();
+        Recovery.OnTick();
 
         // A failure can end other transactions, by redirecting them.
-        foreach (var transaction in _running.Values.ToArray().Where(running => _running.ContainsKey(running.Number)))
+        foreach (var transaction in _running.Values.ToArray().Where(static running => !running.HasEnded))
         {
             if (transaction.Deadline < router.Now)
             {
                 Fail(transaction);
             }
-            else if (transaction.Step is Reading or Executing)
+            else if (transaction.Question is { } question)
             {
-                AskLearner(transaction);
+                TellLearnerAtFlush(question);
             }
         }
     }
@@ -754,7 +661,7 @@ internal sealed class Coordinator(
     /// settlement is never given up, because the objects would report their ties immediately, and it would restart
     /// without a backoff.
     /// </summary>
-    private void Fail(Transaction transaction)
+    public void Fail(Transaction transaction)
     {
         Failed++;
         End(transaction);
@@ -765,7 +672,7 @@ internal sealed class Coordinator(
         }
 
         var hasRoom = _backOffs.Count < MaxTransactions;
-        var mayRetry = client.Requests.ToLookup(one => hasRoom && client.Step is Reserving or Reading or PlacingHolds
+        var mayRetry = client.Requests.ToLookup(one => hasRoom && client.Step.IsBeforeOutcome
             && one.Failures + 1 < MaxAttempts && router.Now - one.Since < router.Options.MaxWait);
         foreach (var dropped in mayRetry[false])
         {
@@ -790,6 +697,12 @@ internal sealed class Coordinator(
                 _commands.Remove(request.Command);
                 Route(request with { Failures = request.Failures + 1 });
             }
+        }
+        else if (transaction is Settlement { IsOfParts: true })
+        {
+            // An object that was lost in the meantime is its new owner's concern.
+            _backOffs.Remove(transaction);
+            Array.ForEach(transaction.Objects, key => owners.Tell(key, new RecheckDoubt(transaction.Failures + 1)));
         }
         else if (transaction is Settlement settlement)
         {

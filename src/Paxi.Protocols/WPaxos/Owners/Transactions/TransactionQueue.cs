@@ -3,7 +3,7 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Combines transactions on the same objects into groups, each of which needs only one two-phase commit. Transactions
+/// Combines transactions on the same objects into groups, each of which needs only one round. Transactions
 /// wait here for the objects of running groups, in the order of their arrival, and reserve nothing meanwhile. Those
 /// that share objects leave as one group, when all their objects are free.
 /// </summary>

@@ -4,9 +4,9 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>One attempt of the <see cref="Coordinator"/> at a transaction over several objects.</summary>
+/// <summary>One attempt of the coordinator at a transaction over several objects.</summary>
 /// <param name="number">The attempt's number, which is unique until the roles restart.</param>
-/// <param name="objects">The objects in ascending order. The first is the primary, whose log gets the commit.</param>
+/// <param name="objects">The objects in ascending order. The first is the primary.</param>
 /// <param name="failures">The number of attempts that failed before this one.</param>
 internal abstract class Transaction(long number, ObjectKey[] objects, int failures)
 {
@@ -29,6 +29,11 @@ internal abstract class Transaction(long number, ObjectKey[] objects, int failur
     public TransactionId? Id { get; set; }
 
     public TransactionStep Step { get; set; } = new TransactionStep.Reserving();
+
+    public bool HasEnded { get; set; }
+
+    /// <summary>The learner must answer this, which is repeated until it does; null if there is no question.</summary>
+    public object? Question { get; set; }
 
     /// <summary>The attempt fails unless it makes progress by then.</summary>
     public TimeSpan Deadline { get; set; }
@@ -56,14 +61,11 @@ internal sealed class ClientTransaction(long number, TransactionRequest[] reques
     /// <summary>The transactions in the order of execution. Some may leave, but their objects stay.</summary>
     public TransactionRequest[] Requests { get; set; } = requests;
 
-    /// <summary>The request for the dry run; null before it is first sent, and below feature level 6.</summary>
-    public GroupQuery? Query { get; set; }
-
-    /// <summary>The results of the dry run; null if the learner executes the commit and answers by itself.</summary>
-    public IReadOnlyList<ResultBlock>? Results { get; set; }
+    /// <summary>The results of the dry run.</summary>
+    public IReadOnlyList<ResultBlock> Results { get; set; } = [];
 
     /// <summary>The unfinished transaction that made this attempt fail; null if there was none.</summary>
-    public TransactionId? BlockedBy => Step is TransactionStep.Reserving ? Reserved.LastOrDefault()?.Tie?.Id : null;
+    public TransactionId? BlockedBy => Step is TransactionStep.Reserving ? Reserved.LastOrDefault()?.Blocker?.Id : null;
 
     /// <summary>A retry takes its first objects one at a time, so that it does not disturb a competitor.</summary>
     public override bool MayTakeInParallel => Failures == 0;
@@ -72,58 +74,53 @@ internal sealed class ClientTransaction(long number, TransactionRequest[] reques
     public bool IsComplete => Step is TransactionStep.Closing && Undecided.Count == 0;
 }
 
-/// <summary>The completion of a transaction that an earlier attempt or another replica left unfinished.</summary>
+/// <summary>
+/// The completion of a transaction that an earlier attempt or another replica left unfinished: the recovery of a part
+/// in doubt, or the end of a two-phase commit.
+/// </summary>
 internal sealed class Settlement : Transaction
 {
-    /// <param name="found">The object that was found tied.</param>
-    /// <param name="tie">The hold or commit in its last slot.</param>
-    public Settlement(long number, ObjectKey found, Share tie, int failures)
-        : base(number, tie.Objects(), failures) => (Found, Share, Id) = (found, tie, tie.Id);
+    /// <param name="found">The object that was found blocked.</param>
+    /// <param name="blocker">Its part in doubt, or the hold or commit in its last slot.</param>
+    public Settlement(long number, ObjectKey found, Share blocker, int failures)
+        : base(number, blocker.Objects(), failures) => (Found, Share, Id) = (found, blocker, blocker.Id);
 
     public ObjectKey Found { get; }
 
-    /// <summary>The commit if it is known, and otherwise the share that was found.</summary>
+    /// <summary>The primary's share if it is known, and otherwise the share that was found.</summary>
     public Share Share { get; private set; }
 
-    /// <summary>Whether the primary was found with the commit in its last slot.</summary>
-    public bool IsCommitted { get; private set; }
+    /// <summary>Whether the transaction still blocks its primary, with its commit or with a part in doubt.</summary>
+    public bool BlocksPrimary { get; private set; }
+
+    public bool IsOfParts => Share.Kind == ShareKind.Part;
 
     /// <summary>A competing settlement needs the primary too, and this one has reserved it by then.</summary>
-    public override bool MayTakeInParallel => IsCommitted;
+    public override bool MayTakeInParallel => BlocksPrimary;
 
-    /// <summary>
-    /// Takes the full list of objects from the commit. All must be released, and a brief hold omits them.
-    /// </summary>
-    public void LearnCommit(Share commit) => (Share, Objects, IsCommitted) = (commit, commit.Objects(), true);
+    /// <summary>Takes the full list of objects from the primary's share, because the other shares omit them.</summary>
+    public void LearnPrimary(Share share) => (Share, Objects, BlocksPrimary) = (share, share.Objects(), true);
 }
 
-/// <summary>The step for which an attempt waits. <see cref="Coordinator"/> shows the transitions.</summary>
+/// <summary>The step for which an attempt waits. Each way to commit or settle adds its own steps.</summary>
 internal abstract record TransactionStep
 {
+    /// <summary>Whether the attempt can no longer take effect if it fails in this step.</summary>
+    public virtual bool IsBeforeOutcome => false;
+
     /// <summary>The owner actor of the next object must reserve it.</summary>
-    internal sealed record Reserving : TransactionStep;
+    internal sealed record Reserving : TransactionStep
+    {
+        public override bool IsBeforeOutcome => true;
+    }
 
-    /// <summary>The learner must report the dry run, or the states of the objects.</summary>
-    internal sealed record Reading : TransactionStep;
+    /// <summary>The learner must report the dry run.</summary>
+    internal sealed record Reading : TransactionStep
+    {
+        public override bool IsBeforeOutcome => true;
+    }
 
-    /// <summary>The holds must be decided.</summary>
-    /// <param name="Commit">The share that is proposed at the primary afterwards.</param>
-    /// <param name="Command">The batch of that proposal.</param>
-    internal sealed record PlacingHolds(Share Commit, Batch Command) : TransactionStep;
-
-    /// <summary>The commit must be decided.</summary>
-    internal sealed record Committing(Place Primary) : TransactionStep;
-
-    /// <summary>The learner must execute the commit.</summary>
-    internal sealed record Executing(Place Primary) : TransactionStep;
-
-    /// <summary>A no-op must be decided at the primary, so that the commit can never be.</summary>
-    internal sealed record Fencing : TransactionStep;
-
-    /// <summary>The releases must be decided, or the abandonments if there was no commit.</summary>
-    internal sealed record Releasing(bool IsCommitted) : TransactionStep;
-
-    /// <summary>The last slot of the primary must be decided: the no-op that frees it, or a refusal.</summary>
+    /// <summary>The attempt's last slots must be decided.</summary>
     internal sealed record Closing : TransactionStep;
 
     /// <summary>After a backoff, the learner must report whether the object is still tied.</summary>

@@ -1,0 +1,51 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// Proposes the parts of a record, and tells their owner actors that they are decided only when all have a quorum (rule
+/// 2 in WPaxosMessages.cs).
+/// </summary>
+internal sealed class JointRounds(IAttemptHost host, OwnerPool owners)
+{
+    /// <param name="parts">One for each object of the attempt.</param>
+    /// <param name="commands">The batch of the primary's slot.</param>
+    public void Begin(Transaction attempt, Share[] parts, Batch commands)
+    {
+        attempt.Step = new Voting();
+        for (var index = 0; index < parts.Length; index++)
+        {
+            host.Propose(attempt, index, index == 0 ? commands : Batch.NoOp, parts[index], isJoint: true);
+        }
+
+        // Failing would give up the ballots, and phase 1 may need more zones than this round does.
+        attempt.Deadline = TimeSpan.MaxValue;
+    }
+
+    /// <param name="attempt">The attempt that has reserved the part's object.</param>
+    /// <param name="notified">The members that were asked to vote.</param>
+    public void OnQuorum(Transaction attempt, Proposal part, VoteSet notified)
+    {
+        // The votes of an earlier round of the same record are in other ballots, and do not count.
+        if (attempt.Step is not Voting voting || part.Share!.Id != attempt.Id
+            || attempt.Reserved[Array.BinarySearch(attempt.Objects, part.Place.Object)].Ballot != part.Place.Ballot)
+        {
+            return;
+        }
+
+        voting.Quorums[part.Place.Object] = new SlotDecided(part.Place.Ballot, part.Place.Slot, notified);
+        if (voting.Quorums.Count == attempt.Objects.Length)
+        {
+            attempt.Step = new TransactionStep.Closing();
+            Array.ForEach(attempt.Objects, key => owners.Tell(key, voting.Quorums[key]));
+        }
+    }
+
+    /// <summary>Every part must get a quorum.</summary>
+    private sealed record Voting : TransactionStep
+    {
+        public Dictionary<ObjectKey, SlotDecided> Quorums { get; } = [];
+    }
+}

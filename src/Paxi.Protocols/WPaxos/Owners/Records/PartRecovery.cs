@@ -1,0 +1,181 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.Quorums;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// Resolves the parts in doubt of one record (rules 5 and 6 in WPaxosMessages.cs). The settlement has reserved the
+/// primary and the object that was found blocked, and all other objects if the primary is in doubt.
+/// <code>
+/// Inspecting → Closing                   there is a receipt, or a part is missing
+/// Inspecting → Confirming → Closing      a slot is executed without a receipt
+/// Inspecting → a joint round → Closing   all parts are in doubt
+/// </code>
+/// </summary>
+internal sealed class PartRecovery(IAttemptHost host, RouterContext router, OwnerPool owners, JointRounds rounds)
+{
+    /// <summary>The recoveries that have asked the acceptors to confirm their ballots, by the round's number.</summary>
+    private readonly SortedDictionary<long, Settlement> _confirming = [];
+
+    /// <summary>Asks the learner for a receipt in the objects whose slots are decided.</summary>
+    public void Begin(Settlement recovery)
+    {
+        Place[] decided = [.. recovery.Share.Places.Where((place, at) => IsDecided(place, recovery.Reserved[at]))];
+        var query = new ReceiptQuery(recovery.Number, recovery.Share.Id, decided);
+        host.AskLearner(recovery, new Inspecting(HasDecidedSlots: decided.Length > 0), query);
+    }
+
+    public void OnReceiptKnown(Settlement recovery, bool hasReceipt)
+    {
+        if (recovery.Step is not Inspecting inspecting)
+        {
+            return;
+        }
+
+        var doubts = DoubtsOf(recovery);
+        var areAllFound = recovery.BlocksPrimary && doubts.Count == recovery.Objects.Length;
+        if (hasReceipt || doubts.Count == 0)
+        {
+            Close(recovery, doubts, hasReceipt);
+        }
+        else if (!(areAllFound && HasBallotsOfRound(recovery, doubts)) && FindOutdated(recovery, doubts) is [_, ..] old)
+        {
+            old.ForEach(reserved => host.Unreserve(recovery, reserved.Object, isStale: true));
+            host.Fail(recovery);
+        }
+        else if (areAllFound)
+        {
+            var places = recovery.Places(after: 1);
+            var parts = doubts.Select(one => one.Vote.Share! with { Places = GroupShares.NamedBy(one.Index, places) });
+            rounds.Begin(recovery, [.. parts], doubts[0].Vote.Batch);
+        }
+        else if (inspecting.HasDecidedSlots)
+        {
+            BeginConfirming(recovery, doubts);
+        }
+        else
+        {
+            Close(recovery, doubts, isDecided: false);
+        }
+    }
+
+    public void OnConfirmed(Confirmed confirmed)
+    {
+        if (_confirming.GetValueOrDefault(confirmed.Round) is not { HasEnded: false, Step: Confirming step } recovery
+            || confirmed.Start != router.Start || !router.IsFromMember(confirmed.From))
+        {
+            return;
+        }
+
+        foreach (var refused in confirmed.Refused)
+        {
+            owners.SeeBallot(refused.Object, refused.Promised);
+        }
+
+        if (confirmed.Refused.Count == 0)
+        {
+            step.Answered = step.Answered.With(router.Quorums.IndexOf(confirmed.From));
+        }
+
+        // The placement rules may have changed, so the objects need not have the same quorums.
+        if (step.Request.Places.All(place => router.VotersOf(place.Object).Quorums.IsPhase2Quorum(step.Answered)))
+        {
+            Close(recovery, DoubtsOf(recovery), isDecided: false);
+        }
+    }
+
+    /// <summary>Repeats the unanswered requests for a confirmation.</summary>
+    public void OnTick()
+    {
+        foreach (var (round, recovery) in _confirming.ToArray())
+        {
+            if (recovery is { HasEnded: false, Step: Confirming step })
+            {
+                router.Send(router.Neighbours.All.Except(step.Answered), step.Request);
+            }
+            else
+            {
+                _confirming.Remove(round);
+            }
+        }
+    }
+
+    /// <summary>Call this when all proposals of the recovery are decided.</summary>
+    public void End(Settlement recovery)
+    {
+        host.End(recovery);
+        host.OnSettled(recovery.Id);
+    }
+
+    private static bool IsDecided(Place place, Reserved reserved) => reserved.Decided >= place.Slot;
+
+    /// <summary>This record's parts in doubt, each with the index of its object.</summary>
+    private static List<(int Index, Proposal Vote)> DoubtsOf(Settlement recovery) =>
+    [
+        .. recovery.Reserved.Index().Where(one => one.Item.Doubt?.Share?.Id == recovery.Id)
+            .Select(static one => (one.Index, one.Item.Doubt!)),
+    ];
+
+    /// <summary>Each place that a found part names, with the reservation of its object.</summary>
+    private static IEnumerable<(Place Place, Reserved Reserved)> NamedBy(
+        Settlement recovery, List<(int Index, Proposal Vote)> doubts) =>
+        doubts.SelectMany(static doubt => doubt.Vote.Share!.Places)
+            .Select(place => (place, recovery.Reserved[Array.BinarySearch(recovery.Objects, place.Object)]));
+
+    /// <summary>Whether this replica has proposed the found round, and an epoch change has interrupted it.</summary>
+    private static bool HasBallotsOfRound(Settlement recovery, List<(int Index, Proposal Vote)> doubts) =>
+        NamedBy(recovery, doubts).All(static named => named.Reserved.Ballot == named.Place.Ballot);
+
+    /// <summary>The objects whose phase 1 may have missed a found round, because it is not above that round.</summary>
+    private static List<Reserved> FindOutdated(Settlement recovery, List<(int Index, Proposal Vote)> doubts) =>
+    [
+        .. NamedBy(recovery, doubts)
+            .Where(static one => !IsDecided(one.Place, one.Reserved) && one.Reserved.Ballot <= one.Place.Ballot)
+            .Select(static named => named.Reserved),
+    ];
+
+    private void BeginConfirming(Settlement recovery, List<(int Index, Proposal Vote)> doubts)
+    {
+        var places = recovery.Places(after: 1);
+        var request = new Confirm(
+            router.Self, router.Start, router.NextRound(), doubts.ConvertAll(doubt => places[doubt.Index]));
+        recovery.Step = new Confirming(request);
+        recovery.Question = null;
+        _confirming.Add(request.Round, recovery);
+        UnreserveAllBut(recovery, doubts);
+        router.Send(router.Neighbours.All, request);
+    }
+
+    /// <summary>Proposes each part again by itself if the record is decided, and otherwise a no-op.</summary>
+    private void Close(Settlement recovery, List<(int Index, Proposal Vote)> doubts, bool isDecided)
+    {
+        recovery.Step = new TransactionStep.Closing();
+        UnreserveAllBut(recovery, doubts);
+        foreach (var (index, vote) in doubts)
+        {
+            host.Propose(recovery, index, isDecided ? vote.Batch : Batch.NoOp, isDecided ? vote.Share : null);
+        }
+
+        if (doubts.Count == 0)
+        {
+            End(recovery);
+        }
+    }
+
+    private void UnreserveAllBut(Settlement recovery, List<(int Index, Proposal Vote)> doubts)
+    {
+        foreach (var key in recovery.Objects.Except(doubts.Select(static doubt => doubt.Vote.Place.Object)))
+        {
+            host.Unreserve(recovery, key);
+        }
+    }
+
+    /// <summary>The learner must report whether there is a receipt.</summary>
+    private sealed record Inspecting(bool HasDecidedSlots) : TransactionStep;
+
+    /// <summary>The acceptors must confirm the ballots, because the receipt may have been dropped.</summary>
+    private sealed record Confirming(Confirm Request) : TransactionStep
+    {
+        public VoteSet Answered { get; set; }
+    }
+}
