@@ -64,7 +64,11 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
         _largeRequests = context.HeapBytes is { } heap ? new(heap, Context.System.Clock(), transport.Reply) : null;
 
         // The stages are created from the last to the first, because each passes its blocks to a later one.
-        _replies = new ReplyRouter(context, transport, _served, Context, OnOwnReply) { Answered = OnClientReply };
+        _replies = new ReplyRouter(context, transport, _served, Context, OnOwnReply)
+        {
+            Answered = OnClientReply,
+            KeepsClients = protocol.KeepsClients(context.Settings),
+        };
         _router = new RequestRouter(context, protocol, _replies, _served, this, Context);
         _admission = context.MachineMonitor is { } monitor
             ? new CommandAdmission(context, monitor, this, Context, _router.Route, _router.RefuseCommands)

@@ -33,6 +33,9 @@ internal sealed class ReplyRouter(
     /// <summary>Sees every answer to a client of this replica.</summary>
     public Action<IClientReply>? Answered { get; init; }
 
+    /// <summary>Whether clients should stay with this replica even if another one serves their requests.</summary>
+    public bool KeepsClients { get; init; }
+
     /// <summary>The large commands that wait for a reply.</summary>
     public LargeCommands Large { get; } = new(context.Saturation, actor.System.Clock());
 
@@ -76,9 +79,14 @@ internal sealed class ReplyRouter(
         {
             if (_origins.Find(block.Session) is { } origin)
             {
-                Send(origin, new ClientReplies(
+                var replies = new ClientReplies(
                     block.Session, context.Self, executed.Slot, executed.Ballot, executed.ExecutedTo, block.Count,
-                    block.Results));
+                    block.Results);
+                Send(origin, replies);
+                if (origin.Client is null)
+                {
+                    AnswerFirstAttempt(replies);
+                }
             }
 
             foreach (var omitted in block.Omitted ?? [])
@@ -202,6 +210,24 @@ internal sealed class ReplyRouter(
             }
 
             Report(notice, mayForward: true);
+        }
+    }
+
+    /// <summary>
+    /// Also answers a client directly that still waits here, but has resent a command through another gateway. That
+    /// gateway may be far away, and its delay would make the client resend the next command too.
+    /// </summary>
+    private void AnswerFirstAttempt(ClientReplies replies)
+    {
+        // A second copy of large results could fill the client's link.
+        if (!KeepsClients || replies.Results.Length >= ProgressNotice.LargeBytes)
+        {
+            return;
+        }
+
+        if (Waiting.Contains(replies.Session) && _earlierClients.Find(replies.Session) is { Client: { } client })
+        {
+            Reply(client, replies);
         }
     }
 

@@ -33,9 +33,6 @@ internal sealed class RequestRouter
     private readonly Forwarder _forwarder;
     private readonly bool _isVoter;
 
-    /// <summary>Whether clients should stay with this replica even if another one serves their requests.</summary>
-    private readonly bool _keepsClients;
-
     /// <summary>
     /// The blocks that wait for a leader, and their timer. It also holds blocks that the proposer has returned, because
     /// the proposer can notice the loss of a leader before it reports that.
@@ -58,7 +55,6 @@ internal sealed class RequestRouter
     {
         (_context, _protocol, _replies, _served, _gateway) = (context, protocol, replies, served, actor.Self);
         _isVoter = context.Quorums.IndexOf(context.Self) >= 0;
-        _keepsClients = protocol.KeepsClients(context.Settings);
         _forwarder = new Forwarder(context, served, replies, actor.System.Clock());
         _held = new HeldRequests<IncomingBatch>(gateway, actor.System.Clock());
         _deduplicator = protocol.Promises.TakesCopies
@@ -105,6 +101,8 @@ internal sealed class RequestRouter
             return !_isVoter || _context.Members.Length > 1;
         }
     }
+
+    private bool KeepsClients => _replies.KeepsClients;
 
     /// <summary>Routes a client's block that has been admitted.</summary>
     public void Route(IncomingBatch admitted)
@@ -258,13 +256,13 @@ internal sealed class RequestRouter
 
         // If every replica serves requests, the client should stay with this nearby one, whichever replica answered.
         _replies.DeliverLocally(
-            reply is ClientReplies replies && _keepsClients ? replies with { Leader = _context.Self } : reply);
+            reply is ClientReplies replies && KeepsClients ? replies with { Leader = _context.Self } : reply);
     }
 
     /// <summary>Refuses a request in a way that makes clients try another replica.</summary>
     public void Redirect(ClientRequests requests, IActorRef client) => _replies.Send(
         Origin.Of(client),
-        new ClientRefusal(requests.Session, requests.Request, RefusalReason.NoLeader, _keepsClients ? null : Leader));
+        new ClientRefusal(requests.Session, requests.Request, RefusalReason.NoLeader, KeepsClients ? null : Leader));
 
     /// <summary>Refuses a whole block.</summary>
     public void Refuse(IncomingBatch batch, RefusalReason reason, ReplicaId? leader)
@@ -283,7 +281,7 @@ internal sealed class RequestRouter
     public void RefuseCommands(IncomingBatch batch, ResultBlock refusals)
     {
         Refusals++;
-        var next = _keepsClients ? _context.Self : Leader ?? _context.Self;
+        var next = KeepsClients ? _context.Self : Leader ?? _context.Self;
         _replies.Send(
             batch.Origin, new ClientReplies(batch.Session, next, 0, Ballot, 0, refusals.Count, refusals.Results));
     }

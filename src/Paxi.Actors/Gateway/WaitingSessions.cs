@@ -15,6 +15,8 @@ internal sealed class WaitingSessions(QuorumSystem quorums)
 
     private readonly Dictionary<ulong, (long Commands, VoteSet Proposers)> _sessions = [];
 
+    public bool Contains(ulong session) => _sessions.ContainsKey(session);
+
     public void Add(ulong session, int commands, ReplicaId proposer)
     {
         if (_sessions.Count >= MaxSessions)

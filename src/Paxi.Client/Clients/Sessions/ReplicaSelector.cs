@@ -292,6 +292,25 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         }
     }
 
+    /// <summary>
+    /// Returns to a local replica that has committed a write, and has answered a ping since the session left. It was
+    /// only slow, and new commands in another zone would move their keys there.
+    /// </summary>
+    /// <param name="owner">The owner of the write's ballot. Another replica may have relayed its reply.</param>
+    public void OnCommitted(ReplicaId owner)
+    {
+        if (!HasNoLeader || !UsesOtherZone)
+        {
+            return;
+        }
+
+        var replica = settings.Replicas.IndexOf(owner);
+        if (replica >= 0 && IsPreferred(replica) && home.AnsweredAt(replica) > _leftAt)
+        {
+            (Target, RetryTarget, _probeRequest) = (replica, replica, None);
+        }
+    }
+
     private bool IsPreferred(int replica) => !PrefersHomeZone || home.Contains(replica);
 
     /// <summary>Without a leader, a reply names its sender, which is therefore reachable.</summary>

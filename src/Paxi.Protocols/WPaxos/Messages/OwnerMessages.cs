@@ -37,6 +37,12 @@ internal readonly record struct OwnedRequest(
     /// </summary>
     public bool KeepsOwner { get; init; }
 
+    /// <summary>
+    /// Whether the client sent the commands to another replica before. <see cref="Asked"/> then does not show where
+    /// the client is, so the request counts neither for a move nor for a claim.
+    /// </summary>
+    public bool IsResend { get; init; }
+
     /// <summary>Whether this is a read whose confirmation has failed, so that an owner actor must serve it.</summary>
     public bool NeedsOwner { get; init; }
 

@@ -1,6 +1,5 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Quorums;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
 
@@ -35,12 +34,6 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
     private readonly List<(ObjectKey Object, OwnedRequest Request)> _arrived = [];
     private readonly bool _hasLeases = router.Options.HasLeasesIn(router.Replica.Epoch);
 
-    /// <summary>The last round without reads, which measures the distances for a replica that only reads.</summary>
-    private (long Round, TimeSpan SentAt)? _probe;
-
-    /// <summary>The members that have ever answered a probe. The distance of the others is unknown.</summary>
-    private VoteSet _answering;
-
     /// <summary>The number of requests that went to the owner after an attempt.</summary>
     public long Failed { get; private set; }
 
@@ -57,9 +50,9 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
             return false;
         }
 
-        ProbeIfDue();
+        router.Probe.SendIfDue();
         if (!voters.IsReadQuorumFaster(owner, isLeased: _hasLeases && request.Mode == ReadMode.Leader)
-            || !voters.Quorums.IsPhase1Quorum(voters.ReadTargets.Intersect(_answering))
+            || !voters.Quorums.IsPhase1Quorum(voters.ReadTargets.Intersect(router.Probe.Answering))
             || owners.Table.UsageOf(key).Reads.SkipsNext())
         {
             return false;
@@ -114,12 +107,7 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
     /// <returns>The round, if this answer completes its quorum. Its remaining reads can then be answered.</returns>
     public ReadRound? OnConfirmed(Confirmed confirmed)
     {
-        if (_probe is var (probe, sentAt) && confirmed.Round == probe)
-        {
-            router.Neighbours.Measure(confirmed.From, router.Now - sentAt);
-            _answering = _answering.With(router.Quorums.IndexOf(confirmed.From));
-        }
-
+        router.Probe.OnConfirmed(confirmed);
         if (!_rounds.TryCount(confirmed.Round, confirmed.From, out ReadRound? round, out _))
         {
             return null;
@@ -156,16 +144,6 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
             {
                 Fail(round, index);
             }
-        }
-    }
-
-    private void ProbeIfDue()
-    {
-        if (!(router.Now - _probe?.SentAt < KeyVoters.ProbeInterval))
-        {
-            var confirm = new Confirm(router.Self, router.Start, router.NextRound(), [new Place(default, default, 1)]);
-            _probe = (confirm.Round, router.Now);
-            router.Send(router.Neighbours.All, confirm);
         }
     }
 

@@ -103,6 +103,14 @@ internal sealed class ContendedObjects(RouterContext router)
     public bool ShouldReplace(ReplicaId claimant, ObjectKey key)
     {
         var voters = router.VotersOf(key);
+
+        // An idle replica gets the resends of slow transactions, and must not take their objects only to measure.
+        if (voters.WriteRoundTrip is null)
+        {
+            router.Probe.SendIfDue();
+            return false;
+        }
+
         return IsMuchShorter(OwnRoundTripTo(voters), _claimants[claimant].RoundTripTo(voters));
     }
 
@@ -201,12 +209,12 @@ internal sealed class ContendedObjects(RouterContext router)
     }
 
     /// <summary>
-    /// Priorities must be stable, so the announced value is kept until it is clearly wrong. A replica that has measured
-    /// nothing yet counts as fast, and its first attempt measures.
+    /// Priorities must be stable, so the announced value is kept until it is clearly wrong. A claimant that has
+    /// measured nothing yet counts as fast.
     /// </summary>
     private TimeSpan OwnRoundTripTo(KeyVoters voters)
     {
-        var measured = voters.WriteRoundTrip;
+        var measured = voters.WriteRoundTrip ?? TimeSpan.Zero;
         var announced = _claimants.GetValueOrDefault(router.Self)?.RoundTripTo(voters) ?? measured;
         return IsMuchShorter(measured, announced) || IsMuchShorter(announced, measured) ? measured : announced;
     }

@@ -26,6 +26,7 @@ internal sealed class RouterContext
             ? new ZoneDemand(replica.Self, options.ElectionTimeout, Now)
             : null;
         Contended = new ContendedObjects(this);
+        Probe = new DistanceProbe(this);
         Flusher = new Flusher(timers, Actor);
         Counts = new RouterCounts(replica.Self);
         Random = replica.Random(WPaxosRoles.Owners);
@@ -44,6 +45,8 @@ internal sealed class RouterContext
     public ZoneDemand? Demand { get; }
 
     public ContendedObjects Contended { get; }
+
+    public DistanceProbe Probe { get; }
 
     public RouterCounts Counts { get; }
 

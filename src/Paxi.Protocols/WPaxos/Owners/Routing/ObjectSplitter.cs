@@ -38,6 +38,7 @@ internal sealed class ObjectSplitter(
     /// <summary>The last of those parts for each object, without the transactions.</summary>
     private readonly Dictionary<ObjectKey, OwnedPart?> _lastParts = [];
     private readonly KeyFloors _floors = new(context, machine);
+    private readonly SessionProgress _progress = new();
     private Propose? _propose;
 
     /// <summary>Whether <see cref="KeyFloors"/> has rewritten a command, so that the batch cannot be reused.</summary>
@@ -109,6 +110,7 @@ internal sealed class ObjectSplitter(
             take(part, new OwnedRequest(commands, _propose!.Asked, _propose.Hops, part.IsRead)
             {
                 Mode = Mode,
+                IsResend = _progress.Record(session, part.Commands[^1].Sequence, _propose.Asked),
 
                 // Reads and expiries must not move a lock or an expiring key away from the client that holds it.
                 KeepsOwner = part.IsRead ? HasHolder(part.Object) : IsExpiry(part.Commands[0].Body.Span),

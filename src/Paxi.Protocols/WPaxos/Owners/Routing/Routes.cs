@@ -223,7 +223,7 @@ internal sealed class Routes(
             owners.Give(key, request, ServeMode.IfOwned);
         }
 
-        if (!request.KeepsOwner)
+        if (!request.KeepsOwner && !request.IsResend)
         {
             moves.Count(key, row.Ballot, request.Asked);
         }

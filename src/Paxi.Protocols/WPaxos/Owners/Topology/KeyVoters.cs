@@ -43,8 +43,8 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// </summary>
     public VoteSet Targets { get; private set; }
 
-    /// <summary>The round-trip time to the <see cref="Targets"/>; zero within a zone, or if it is not known.</summary>
-    public TimeSpan WriteRoundTrip
+    /// <summary>The round-trip time to the <see cref="Targets"/>; zero within a zone, and null if unknown.</summary>
+    public TimeSpan? WriteRoundTrip
     {
         get
         {
@@ -54,7 +54,7 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
                 ticks = Math.Max(ticks, neighbours.DistanceTo(Quorums.Members[member].Zone));
             }
 
-            return ticks < double.MaxValue ? TimeSpan.FromTicks((long)ticks) : TimeSpan.Zero;
+            return ticks < double.MaxValue ? TimeSpan.FromTicks((long)ticks) : null;
         }
     }
 

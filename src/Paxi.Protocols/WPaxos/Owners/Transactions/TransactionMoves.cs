@@ -46,6 +46,13 @@ internal sealed class TransactionMoves(
             return;
         }
 
+        if (transaction.Request.IsResend)
+        {
+            // It is no demand, but it may have taken objects from their home zones.
+            Array.ForEach(transaction.Objects, returns.Postpone);
+            return;
+        }
+
         if (table[first] is { IsOwned: true } row)
         {
             if (!handedOver.Contains(first) && moves.Record(first, row.Ballot, asked, isTransaction: true))

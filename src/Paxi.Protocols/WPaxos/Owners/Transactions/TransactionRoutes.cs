@@ -33,8 +33,14 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
             return TryForwardToOwner(objects, request);
         }
 
-        var mayRunHere = routes.Successor(objects[0]) is null;
-        if (claimant == router.Self || (mayRunHere && router.Contended.ShouldReplace(claimant, objects[0])))
+        // A resend neither renews a claim nor competes for it.
+        if (claimant == router.Self && request.IsResend)
+        {
+            return false;
+        }
+
+        var mayCompete = !request.IsResend && routes.Successor(objects[0]) is null;
+        if (claimant == router.Self || (mayCompete && router.Contended.ShouldReplace(claimant, objects[0])))
         {
             var origin = OriginOf(objects, request);
             Array.ForEach(objects, key => router.Contended.OnUsed(key, origin));
@@ -85,9 +91,23 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
     /// </summary>
     public void OnQueued(ObjectKey key, TransactionRequest waiting, Transaction? holder)
     {
-        if (holder is ClientTransaction running && Array.Exists(running.Requests, one => one.Origin != waiting.Origin))
+        AnnounceCoordinator(key, waiting);
+        if (holder is ClientTransaction running && !waiting.Request.IsResend
+            && Array.Exists(running.Requests, one => !one.Request.IsResend && one.Origin != waiting.Origin))
         {
             router.Contended.Claim(key, waiting.Origin);
+        }
+    }
+
+    /// <summary>
+    /// Takes the first object of a waiting transaction now if it has no owner. Its ballot makes the other replicas
+    /// forward a resend here. They would otherwise run the resend themselves, and steal the objects that it waits for.
+    /// </summary>
+    private void AnnounceCoordinator(ObjectKey key, TransactionRequest waiting)
+    {
+        if (key == waiting.Objects[0] && owners.Table[key].Ballot.IsZero)
+        {
+            owners.TakeOver(key);
         }
     }
 
