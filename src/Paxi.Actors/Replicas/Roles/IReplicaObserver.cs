@@ -171,10 +171,10 @@ public interface IReplicaObserver
 /// <summary>The kinds of record that a transaction over several logs writes to each of those logs.</summary>
 public enum SlotShareKind : byte
 {
-    /// <summary>A prepare record. It blocks this log until the outcome of the transaction is known.</summary>
+    /// <summary>The prepare record of a two-phase commit. It blocks this log until the outcome is known.</summary>
     Hold = 1,
 
-    /// <summary>This slot commits the transaction.</summary>
+    /// <summary>The commit record of a two-phase commit. This slot commits the transaction.</summary>
     Commit,
 
     /// <summary>Follows a hold if the transaction has committed, and applies it in this log.</summary>

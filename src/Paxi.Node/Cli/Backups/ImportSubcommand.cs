@@ -92,7 +92,7 @@ internal static class ImportSubcommand
                     ? Task.FromResult(locks.Skip())
                     : leases.WriteAsync(entry);
 
-            // Without a total order, a transaction takes four rounds, and cannot span placement rules.
+            // Without a total order, a transaction moves its keys to one owner, and cannot span placement rules.
             var keysInCommand = hasNoOrder ? 1 : ExportSubcommands.KeysOfBatch;
             bool IsOffset(ExportedKey entry) => !hasNoOrder && OffsetImport.Takes(entry) && !LockImport.Takes(entry);
             var keysAtOnce = protocol.KeysAtOnce(ExportSubcommands.KeysOfBatch);

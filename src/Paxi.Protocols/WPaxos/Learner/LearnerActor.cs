@@ -25,7 +25,7 @@ namespace Paxi.Protocols.WPaxos;
 /// LearnerPause    defers messages while a backup confirms that its snapshot is consistent
 /// ObjectResults   expires the results that are kept for retries
 /// KeyTrimmer      finds the keys that have too many old versions
-/// Ties            tracks the objects that transactions have locked
+/// Ties            tracks the objects that two-phase commits have locked
 /// ReceiptCleanup  finds the receipts of transactions that may be dropped
 /// LearnerCatchUp  fetches an object's state from a peer if slots are missing
 /// StateReader     serializes states for such peers, and runs the dry runs of transactions

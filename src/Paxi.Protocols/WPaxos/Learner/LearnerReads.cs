@@ -29,7 +29,7 @@ internal sealed class LearnerReads(
 
     /// <summary>
     /// Lists the keys that a scan must read. Besides the stored keys, a key may exist if it has an unexecuted vote, or
-    /// if it is locked by a transaction, whose commit is in another object's log.
+    /// if it is locked by a two-phase commit, whose outcome is in another object's log.
     /// </summary>
     public void OnScan(ScanStates scan, IActorRef sender)
     {

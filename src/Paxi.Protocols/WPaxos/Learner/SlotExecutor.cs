@@ -6,9 +6,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Applies a decided slot to an object, including the slots of transactions, which have a <see cref="Share"/>. A hold
-/// is the prepare record of a two-phase commit, and a release applies it. An object's tie is the hold or commit in its
-/// last slot, which locks the object. See "Transactions" in WPaxosMessages.cs.
+/// Applies a decided slot to an object, including the slots of transactions, which have a <see cref="Share"/>. A part
+/// takes effect at once, and leaves a receipt ("Transactions" in WPaxosMessages.cs). A hold is the prepare record of a
+/// two-phase commit, and a release applies it. An object's tie is the hold or commit in its last slot, which locks the
+/// object (TwoPhaseCommit.cs).
 /// </summary>
 /// <param name="complete">Called when the slot has taken effect.</param>
 internal sealed class SlotExecutor(ObjectStates states, Receipts receipts, Action<Proposal> complete)

@@ -6,8 +6,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Tracks the objects that transactions have locked. The lock, called a tie, is a prepare record (a hold) or a commit
-/// record in the object's last slot, and is stored and copied with the object's state. If it lasts too long, its
+/// Tracks the objects that two-phase commits have locked. The lock, called a tie, is a prepare record (a hold) or a
+/// commit record in the object's last slot, and is stored and copied with the object's state. If it lasts too long, its
 /// coordinator may have failed, so the router is asked to settle (complete or abandon) the transaction.
 /// </summary>
 internal sealed class Ties(

@@ -22,7 +22,7 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
     /// <summary>The last slot of each object, and the transaction record that locks it, if any.</summary>
     public Dictionary<ObjectKey, (Place Place, Share? Tie)> Objects { get; } = [];
 
-    /// <summary>The transactions whose commit was found.</summary>
+    /// <summary>The two-phase commits whose commit record was found.</summary>
     public HashSet<TransactionId> Committed { get; } = [];
 
     public void Restore(Place place, ReadOnlyMemory<byte> checkpoint)

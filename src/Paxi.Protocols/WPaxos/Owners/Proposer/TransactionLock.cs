@@ -4,7 +4,7 @@ namespace Paxi.Protocols.WPaxos;
 /// Tracks whether a transaction keeps the owner from serving requests. It can do so in three ways.
 /// <para>
 /// A <see cref="Reservation"/> is a lock in memory, held by this replica's coordinator. It is confirmed when all
-/// earlier proposals are decided. The coordinator then proposes its records one at a time, each with a
+/// earlier proposals are decided. The coordinator then proposes its entries one at a time, each with a
 /// <see cref="Put"/>, and ends the reservation.
 /// </para>
 /// <para>

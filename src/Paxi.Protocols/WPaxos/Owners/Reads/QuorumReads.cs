@@ -18,8 +18,9 @@ namespace Paxi.Protocols.WPaxos;
 // phase-1 quorum. So if such a quorum refuses nothing, the learner had executed all those slots, and its state is at
 // least as new as every earlier write and read. No clock is involved. One refusal sends the read to the owner.
 //
-// Transactions. The holds are decided before the commit, so a read that begins after a commit finds the object's hold.
-// If the hold is slot s itself, only the owner knows whether the transaction has happened, and the read goes there.
+// Transactions. A transaction takes effect only when each of its parts has a phase-2 quorum, so a later read finds the
+// object's part like any other decided slot. In a two-phase commit, it finds the object's hold in the same way. If the
+// hold is slot s itself, only the owner knows whether the transaction has happened, and the read goes there.
 //
 // Epochs. A round ends with its epoch, and each phase-1 quorum of a later epoch has a member that has copied the older
 // votes (SyncMessages.cs). After a sweep, a key's new log may be shorter than s. But each quorum of the old epoch has a

@@ -16,8 +16,8 @@ namespace Paxi.Protocols.WPaxos;
 //   2. A transaction runs at the replica with the highest priority that claims any of its objects. That is checked
 //      again before each object is reserved. The same replica settles what an aborted attempt has left.
 //   3. A replica does not hand over a claimed object, and a request for that object alone does not steal it.
-//   4. Within a replica, transactions reserve their objects in ascending order, and wait for each in FIFO order. From
-//      feature level 6 on, they first wait in TransactionQueue, and "transaction" below means a whole group.
+//   4. Within a replica, transactions reserve their objects in ascending order, and wait for each in FIFO order. They
+//      first wait in TransactionQueue, and "transaction" below means a whole group.
 //
 // Assume that no replica fails, that messages arrive in time, and that distances are stable. If transactions keep
 // aborting each other, some replicas claim objects (1). Let W be the one with the highest priority. Once its claim of
@@ -97,8 +97,8 @@ internal sealed class ContendedObjects(RouterContext router)
     }
 
     /// <summary>
-    /// Whether this replica should replace that claimant. Each transaction blocks the object for three or four rounds,
-    /// so the round trip limits the throughput.
+    /// Whether this replica should replace that claimant. Each group of transactions blocks the object for a round, so
+    /// the round trip limits the throughput.
     /// </summary>
     public bool ShouldReplace(ReplicaId claimant, ObjectKey key)
     {
