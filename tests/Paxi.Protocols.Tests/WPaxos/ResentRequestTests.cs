@@ -38,7 +38,8 @@ public sealed class ResentRequestTests : IDisposable
         Start(nodes: nodes);
         for (var client = 0; client < 9; client++)
         {
-            Repeat(_cluster.AddClient(), () => workload switch
+            // A client tries its whole zone first, so with several replicas only an impatient one reaches another.
+            Repeat(nodes == 1 ? _cluster.AddClient() : AddImpatientClient(), () => workload switch
             {
                 "orders" => Transfer($"order{++_orders}", "stock"),
                 "transfers and writes" when _random.Next(2) == 0 => Write($"account{_random.Next(6)}"),
