@@ -72,6 +72,12 @@ public abstract class Check
     /// <summary>Called after <see cref="Decided"/> if the slot holds a step of a multi-log transaction.</summary>
     public virtual void DecidedShare(ReplicaId replica, string log, long slot, SlotShare share) { }
 
+    /// <summary>Called after a vote, if it is for a step of a multi-log transaction.</summary>
+    internal virtual void AcceptedShare(string log, long slot, Ballot ballot, SlotShare share) { }
+
+    /// <summary>Called after <see cref="Decided"/>, with the slot's step of a multi-log transaction, if any.</summary>
+    internal virtual void DecidedSlot(string log, long slot, BatchView batch, SlotShare? share) { }
+
     /// <summary>Called when a replica has applied the slot to its state machine.</summary>
     public virtual void Executed(ReplicaId replica, string log, long slot, BatchView batch) { }
 

@@ -181,6 +181,10 @@ internal sealed partial class CheckSuite
         foreach (var check in _checks)
         {
             check.Accepted(replica, log, slot, ballot, view);
+            if (share is { } known)
+            {
+                check.AcceptedShare(log, slot, ballot, known);
+            }
         }
 
         Locate(before, log, slot);
@@ -230,6 +234,7 @@ internal sealed partial class CheckSuite
         foreach (var check in _checks)
         {
             check.Decided(replica, log, slot, view);
+            check.DecidedSlot(log, slot, view, share);
             if (share is { } known)
             {
                 check.DecidedShare(replica, log, slot, known);

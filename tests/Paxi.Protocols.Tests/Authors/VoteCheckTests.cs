@@ -16,7 +16,8 @@ public sealed class VoteCheckTests
         + $"one leader per ballot, promises, executed prefix, {OfExecution}, {OfLinearizable}";
 
     [Theory]
-    [InlineData("paxos wpaxos m2paxos kpaxos paxos_groups chain hpaxos sdpaxos blockchain", OfLog)]
+    [InlineData("paxos paxos_groups chain hpaxos sdpaxos blockchain", OfLog)]
+    [InlineData("wpaxos m2paxos kpaxos", $"{OfLog}, atomic transactions")]
     [InlineData("vpaxos wankeeper", $"{OfLog}, one history per object")]
     [InlineData("epaxos", "epochs agree, instances agree, committed by a quorum, conflicts are seen, "
         + $"one order of conflicts, {OfExecution}, {OfLinearizable}")]

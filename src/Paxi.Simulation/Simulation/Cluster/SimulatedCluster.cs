@@ -761,6 +761,7 @@ public sealed class SimulatedCluster : IDisposable
             checks = promises.Siblings ? [.. checks, Siblings] : checks;
         }
 
+        checks = promises.HasKeyLogs ? [.. checks, new AtomicRecordCheck(name => Coverage[name]++)] : checks;
         checks = Ledger.Histories is { } histories ? [.. checks, histories] : checks;
         checks = CustomMachine is { } own ? [.. checks, own] : checks;
         return [.. checks, .. Invariants, .. _options.MoreChecks?.Invoke() ?? []];

@@ -41,6 +41,17 @@ internal sealed partial class FaultInjector
         });
     }
 
+    /// <summary>
+    /// Crashes a coordinator, and loses its messages in flight to a random half of its peers. Otherwise, every acceptor
+    /// would nearly always vote for every part of the transaction, and a recovery would find them all.
+    /// </summary>
+    private void CrashWhileProposing(ReplicaId replica, CrashEvent crash)
+    {
+        var unreached = _cluster.Started.Where(other => other != replica && _random.Next(2) == 0);
+        CutLinks(crash.For, [replica], [.. unreached], CutDirection.Out);
+        Crash(replica, crash.For, crash.TearsLastWrite);
+    }
+
     private void PowerCut(PowerCutEvent cut)
     {
         Count(cut);

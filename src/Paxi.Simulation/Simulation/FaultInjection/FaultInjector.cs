@@ -86,6 +86,9 @@ internal sealed partial class FaultInjector
     {
         switch (fault)
         {
+            case CrashEvent { After: Moment.Held } crash:
+                BeginAtMoment(crash, crash.Target, crash.After, replica => CrashWhileProposing(replica, crash));
+                break;
             case CrashEvent crash:
                 BeginAtMoment(crash, crash.Target, crash.After, replica =>
                     Crash(replica, crash.For, crash.TearsLastWrite));

@@ -28,9 +28,9 @@ internal abstract record FaultEvent(TimeSpan At, TimeSpan For)
         Moment.Lead => " when it has won phase 1",
         Moment.Decide => " when it next decides",
         Moment.Execute => " when it next executes",
-        Moment.Held => " when a transaction holds an object",
+        Moment.Held => " when a transaction is proposed and not yet committed",
         Moment.Committed => " when a transaction is committed",
-        Moment.Released => " when a transaction has released an object",
+        Moment.Released => " when a transaction has taken effect in a further object",
         _ => " when it has taken in a snapshot",
     };
 

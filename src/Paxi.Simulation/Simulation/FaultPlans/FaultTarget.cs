@@ -42,12 +42,15 @@ internal enum Moment : byte
     /// <summary>A snapshot has been restored.</summary>
     Restore,
 
-    /// <summary>An object is locked for a transaction that is not committed yet.</summary>
+    /// <summary>
+    /// A transaction blocks an object, and is not committed yet: its coordinator has voted for a part, or has executed
+    /// the hold of a two-phase commit.
+    /// </summary>
     Held,
 
-    /// <summary>A transaction is committed, and none of its other objects is released yet.</summary>
+    /// <summary>A transaction is committed, and has taken effect in only one of its objects.</summary>
     Committed,
 
-    /// <summary>An object of a committed transaction is released; others may be held still.</summary>
+    /// <summary>A committed transaction has taken effect in a further object, but perhaps not in all.</summary>
     Released,
 }

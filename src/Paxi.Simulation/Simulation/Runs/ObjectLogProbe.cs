@@ -33,7 +33,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
         }
 
         var client = probes.Add(run.Healthy);
-        var isDone = !run.Cluster.Protocol.Promises.Transactions;
+        var isDone = !run.AcceptsTransactions;
         string? refusal = null;
         if (!isDone)
         {

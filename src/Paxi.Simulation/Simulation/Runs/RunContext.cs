@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.World;
 
@@ -9,6 +10,9 @@ namespace Paxi.TestKit.Simulation;
 internal sealed class RunContext(
     RunOptions options, FaultPlan plan, ImmutableArray<int> zoneSizes, Workload workload, SimulatedCluster cluster)
 {
+    /// <summary>The lowest feature level with transactions over several keys.</summary>
+    public const int TransactionLevel = 6;
+
     /// <summary>
     /// More steps at one instant than this mean a livelock: roles keep messaging themselves or each other, or a timer
     /// keeps firing at once.
@@ -37,6 +41,13 @@ internal sealed class RunContext(
     public FaultInjector Injector { get; } = new(cluster, plan.Conditions);
 
     public SimulatedWorld World => Cluster.World;
+
+    /// <summary>The feature level at the start. Without placement rules, a protocol has no lower levels.</summary>
+    public int FirstLevel { get; } =
+        cluster.Protocol.Promises.PlacementRules ? cluster.SupportedLevel : Epoch.HighestLevel;
+
+    /// <summary>Whether the cluster accepts transactions over several keys throughout the run.</summary>
+    public bool AcceptsTransactions => Cluster.Protocol.Promises.Transactions && FirstLevel >= TransactionLevel;
 
     /// <summary>Whether clients contend for locks in single keys.</summary>
     public bool HasLocks => Options.Workload == WorkloadKind.Locks || Plan.UsesLocks;

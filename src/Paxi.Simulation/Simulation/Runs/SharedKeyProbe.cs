@@ -26,8 +26,7 @@ internal sealed class SharedKeyProbe(RunContext run)
 
     private readonly SeededRandom _random = new SeededRandom(run.Options.Seed).Fork("shared keys");
 
-    private bool Applies => run.Cluster.Protocol.Promises.Transactions && run.Workload.CustomCommands is null
-        && run.Plan.Lasting is null;
+    private bool Applies => run.AcceptsTransactions && run.Workload.CustomCommands is null && run.Plan.Lasting is null;
 
     public bool TransactionsProgress()
     {

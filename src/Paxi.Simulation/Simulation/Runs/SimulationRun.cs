@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
@@ -39,12 +38,10 @@ public sealed class SimulationRun : IDisposable
     /// <summary>One in this many runs starts with empty replicas that must bootstrap the cluster.</summary>
     private const int BootstrapOneIn = 4;
 
-    /// <summary>The level of a cluster whose upgrade from the previous release is not finished.</summary>
-    private const int PreviousLevel = 6;
-
     private readonly RunContext _run;
     private readonly SimulatedCluster _cluster;
     private readonly RollingUpgrade _upgrade;
+    private readonly LevelUpgrade _levels;
     private readonly RunClients _clients;
     private readonly StoreRun _store;
     private readonly KeyStoreRun _keys;
@@ -59,12 +56,14 @@ public sealed class SimulationRun : IDisposable
         var sizes = plan.ZoneSizes.IsEmpty ? options.Sizes : plan.ZoneSizes;
         var workload = SampleWorkload(protocol, options, plan, sizes, random);
         var steps = options.Steps is { } output ? new StepWriter(output) : null;
-        _cluster = new SimulatedCluster(protocol, SampleCluster(options, plan, sizes, random, steps));
+        var start = SampleCluster(options, plan, sizes, random, steps, NeedsTransactions(options, plan, workload));
+        _cluster = new SimulatedCluster(protocol, start);
         _cluster.Tolerates = Tolerated.Everything;
         steps?.Describe(_cluster, options, workload);
         _run = new RunContext(options, plan, sizes, workload, _cluster);
         var probes = new ProbeClients(_run);
         _upgrade = new RollingUpgrade(_run);
+        _levels = new LevelUpgrade(_run, start.IsNew);
         _clients = new RunClients(_run, _upgrade);
         _store = new StoreRun(_run, probes);
         _keys = new KeyStoreRun(_run, probes);
@@ -132,15 +131,18 @@ public sealed class SimulationRun : IDisposable
         };
     }
 
+    /// <summary>Whether a client of the workload may send a command over several keys.</summary>
+    private static bool NeedsTransactions(RunOptions options, FaultPlan plan, Workload workload) =>
+        workload.Transactions > 0 || plan.UsesLocks || plan.UsesKeyLeases
+        || options is not { Workload: WorkloadKind.Keys, StateMachine: null };
+
     internal static ClusterOptions SampleCluster(
-        RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random, StepWriter? steps) => new()
+        RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random, StepWriter? steps,
+        bool hasTransactions = true) => new()
         {
             // Only a new cluster starts at the feature level that retirement needs.
             IsNew = random.Fork("past").Next(BootstrapOneIn) == 0 || RunPlanner.Retires(plan),
-
-            // Clusters stay at an earlier level until their upgrade is finished.
-            SupportedLevel = options.Level
-                ?? (random.Fork("level").Next(4) == 0 ? PreviousLevel : Epoch.HighestLevel),
+            SupportedLevel = options.Level ?? LevelUpgrade.SampleLevel(random.Fork("level"), hasTransactions),
             Seed = random.Fork("world").NextUInt64(),
             ZoneSizes = sizes,
             SpareZones = plan.HasSpares ? 1 : 0,
@@ -198,6 +200,7 @@ public sealed class SimulationRun : IDisposable
     private void SafetyPhase()
     {
         _upgrade.Begin();
+        _levels.Begin();
         _cluster.Start();
         _clients.Start(_store.Context, _keys);
         _run.Injector.Schedule(_run.Plan.Events);
@@ -210,6 +213,7 @@ public sealed class SimulationRun : IDisposable
         _cluster.Coverage.Take(_cluster, injector.MomentsMet, injector.RivalsWon, injector.Begun);
         _store.CountCoverage();
         _clients.CountCoverage();
+        _levels.CountCoverage();
         _cluster.Coverage["runs with zones of unequal size"] += _run.ZoneSizes.Distinct().Count() > 1 ? 1 : 0;
         _cluster.Coverage["epochs"] += _cluster.Epochs.Newest.Number - 1;
 

@@ -1,0 +1,68 @@
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.TestKit.Simulation;
+
+/// <summary>
+/// Chooses the feature level at which a cluster with placement rules starts. In most of the runs that start below the
+/// highest level, it raises the level during the faults, as an operator does with <c>paxi upgrade finish</c>.
+/// </summary>
+/// <param name="isNew">Whether the replicas bootstrap the cluster, which then has the level that they support.</param>
+internal sealed class LevelUpgrade(RunContext run, bool isNew)
+{
+    /// <summary>The highest level whose journal has no logs.</summary>
+    private const int LevelWithoutLogs = 5;
+
+    /// <summary>A request is repeated without waiting for its answer, because the voter may have crashed.</summary>
+    private static readonly TimeSpan s_retryInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly SeededRandom _random = new SeededRandom(run.Options.Seed).Fork("level upgrade");
+
+    private bool StartsEarlier => run.FirstLevel < Epoch.HighestLevel;
+
+    private bool IsFinished => run.Cluster.Epochs.Newest.Level == Epoch.HighestLevel;
+
+    /// <summary>Clusters stay at an earlier level until their upgrade is finished.</summary>
+    /// <param name="hasTransactions">Whether the clients need transactions over several keys.</param>
+    public static int SampleLevel(SeededRandom random, bool hasTransactions)
+    {
+        var earlier = hasTransactions ? RunContext.TransactionLevel : LevelWithoutLogs;
+        return random.Next(4) == 0 ? earlier : Epoch.HighestLevel;
+    }
+
+    /// <summary>Call this before the replicas start.</summary>
+    public void Begin()
+    {
+        if (StartsEarlier && !isNew && run.Options.Level is null && _random.Next(3) > 0)
+        {
+            run.Cluster.SupportedLevel = Epoch.HighestLevel;
+            run.Injector.After(FaultPlan.Horizon * (0.4 * _random.NextDouble()), Request);
+        }
+    }
+
+    public void CountCoverage()
+    {
+        if (StartsEarlier)
+        {
+            var name = IsFinished ? "upgrades finished from level" : "runs at level";
+            run.Cluster.Coverage[FormattableString.Invariant($"{name} {run.FirstLevel}")]++;
+        }
+    }
+
+    private void Request()
+    {
+        if (IsFinished)
+        {
+            return;
+        }
+
+        var voters = run.Cluster.Epochs.Newest.Voters;
+        var voter = voters[_random.Next(voters.Length)];
+        if (run.Cluster.Node(voter) is { IsUp: true, System.IsPaused: false })
+        {
+            run.Cluster.Tell(voter, FinishUpgrade.Instance, static _ => { });
+        }
+
+        run.Injector.After(s_retryInterval, Request);
+    }
+}
