@@ -45,14 +45,10 @@ public abstract class ObjectStates
     public abstract void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results);
 
     /// <summary>
-    /// Like <see cref="Execute"/>, for undecided commands; the caller restores the objects afterwards. Replicas do not
-    /// compare the outcome, because the same commands may be decided on other states.
-    /// </summary>
-    public virtual void Try(ReadOnlySpan<ObjectKey> objects, Batch batch) => Execute(objects, batch, results: null);
-
-    /// <summary>
-    /// Like <see cref="Try"/> for one command, whose changes the protocol replicates instead of the command. The
-    /// default implementation returns the whole state of each changed object.
+    /// Like <see cref="Execute"/> for one undecided command, whose changes the protocol replicates instead of the
+    /// command. The caller restores the objects afterwards. Replicas do not compare the outcome, because the same
+    /// command may be decided on other states. The default implementation returns the whole state of each changed
+    /// object.
     /// </summary>
     /// <returns>For each object, the input of <see cref="ApplyChange"/>; empty if it has not changed.</returns>
     internal virtual ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
@@ -138,7 +134,7 @@ public abstract class ObjectStates
     /// <summary>
     /// Tells the replica that an object has a new decided state, after a slot or a restore, so that it can expire keys
     /// and locks that have a time to live. Never call it for a state that is only used for a dry run
-    /// (<see cref="Try"/>) or borrowed.
+    /// (<see cref="TryForChanges"/>) or borrowed.
     /// </summary>
     /// <param name="key">The object.</param>
     /// <param name="state">What <see cref="WriteObject"/> wrote; null for the state that this instance has.</param>

@@ -96,9 +96,6 @@ internal sealed class ReplicatedObjects : ObjectStates
         }
     }
 
-    /// <summary>Executes a dry run, which replicas do not compare. The caller then restores the objects.</summary>
-    public override void Try(ReadOnlySpan<ObjectKey> objects, Batch batch) => Try(objects, batch, results: null);
-
     internal override ReadOnlyMemory<byte>[] TryForChanges(ObjectKey[] objects, Batch command, ResultBlocks results)
     {
         var before = Array.ConvertAll(objects, MachineStateOf);

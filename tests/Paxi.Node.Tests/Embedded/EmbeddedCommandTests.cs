@@ -143,6 +143,9 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         Assert.Equal(("", keys.Length), (restored.Error, restored.Json.GetProperty("restored").GetInt32()));
         var values = await Task.WhenAll(keys.Select(key => next.Client.SendAsync(new Get(key))));
         Assert.Equal(keys, values.Select(static reply => reply.Text!));
+
+        // A new cluster needs no `upgrade finish` before its first transaction.
+        Assert.Null((await next.Client.SendAsync(new Transact([new Set("a", "v"), new Set("b", "v")]))).Error);
         await ExpectAsync(0, "finish", $"upgrade finish --at {next.At}");
     }
 

@@ -136,10 +136,12 @@ public sealed class AbsentVoterTests : SweepScenario
         Assert.Equal((1, 0), (Sweeps, Figure("1.1", WPaxosRoles.Acceptor, "objects")));
     }
 
-    [Fact]
-    public void A_hold_whose_primary_was_erased_is_abandoned_after_one_slot()
+    [Theory]
+    [InlineData(Levels.TwoPhase)]
+    [InlineData(Levels.OneRound)]
+    public void A_transaction_whose_primary_was_erased_is_abandoned_after_one_slot(int level)
     {
-        Start();
+        Start(level: level);
         Do("3.1", new Set("b", "before"u8.ToArray()));
         Enumerable.Range(0, 10).ToList().ForEach(_ => Bury("a", at: "3.1"));
         Pass(0.1);
@@ -156,7 +158,11 @@ public sealed class AbsentVoterTests : SweepScenario
         Pass(10);
         Return("3.1");
         Assert.Equal("before"u8.ToArray(), Do("3.1", new Get("b")).Value?.ToArray());
-        Assert.Contains(proposals, static proposal => proposal.Share?.Kind == ShareKind.Abandon);
+
+        // The isolated replica has kept sending its parts.
+        proposals.RemoveAll(static proposal => proposal.Share?.Kind == ShareKind.Part);
+        ShareKind? ending = level == Levels.TwoPhase ? ShareKind.Abandon : null;
+        Assert.Contains(proposals, one => $"{one.Place.Object}" == "b" && one.Share?.Kind == ending);
         Assert.All(proposals, static proposal => Assert.InRange(proposal.Place.Slot, 1, 4));
     }
 

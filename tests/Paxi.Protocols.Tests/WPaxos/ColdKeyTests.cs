@@ -170,8 +170,8 @@ public sealed class ColdKeyTests
             cluster.Advance(1);
         }
 
-        // Phase 1, the slots that it has found, the holds and the commit take one round trip each.
-        Assert.InRange(cluster.Time(California, new Transact([.. writes])), 3 * 49, 5 * 49);
+        // Phase 1, the slots that it has found, and the parts take one round trip each.
+        Assert.InRange(cluster.Time(California, new Transact([.. writes])), 2 * 49, 4 * 49);
     }
 
     private static void Use(ThreeRegionCluster cluster, Command command, params int[] zones)

@@ -39,6 +39,21 @@ public sealed class FinishUpgradeTests : IDisposable
         Assert.Equal(level, Level);
     }
 
+    [Theory]
+    [InlineData(true, "")]
+    [InlineData(true, "store.revisions = off")]
+    [InlineData(false, "")]
+    public void The_first_request_of_a_new_cluster_may_be_a_transaction(bool isNew, string settings)
+    {
+        _cluster = new SimulatedCluster(ProtocolList.Find("wpaxos"), new() { IsNew = isNew, Settings = settings });
+        _cluster.Start();
+
+        var reply = _cluster.AddClient().Execute(new Transact([new Set("a", "v"), new Set("b", "v")]));
+
+        Assert.Equal((Outcome.Done, Epoch.HighestLevel), (reply.Outcome, Level));
+        Assert.Equal(1, _cluster.Coverage["further parts"]);
+    }
+
     [Fact]
     public void Only_the_request_raises_the_level_and_it_can_be_repeated()
     {

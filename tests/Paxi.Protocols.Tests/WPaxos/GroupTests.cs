@@ -17,7 +17,6 @@ namespace Paxi.Protocols.Tests.WPaxos;
 public sealed class GroupTests(ITestOutputHelper output)
 {
     private const int Seconds = 10;
-    private const int PreviousLevel = 5;
 
     [Theory]
     [InlineData(9)]
@@ -159,9 +158,9 @@ public sealed class GroupTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Transactions_continue_while_the_upgrade_is_finished_and_share_rounds_only_afterwards()
+    public void Transactions_continue_while_the_upgrade_is_finished_and_use_parts_only_afterwards()
     {
-        using var cluster = new ThreeRegionCluster(level: PreviousLevel);
+        using var cluster = new ThreeRegionCluster(level: Levels.TwoPhase);
         var simulated = cluster.Simulated;
         var loop = new SwapLoop(cluster, clients: 6);
         simulated.SupportedLevel = Epoch.HighestLevel;
@@ -171,13 +170,13 @@ public sealed class GroupTests(ITestOutputHelper output)
             cluster.Advance(2);
         }
 
-        Assert.Equal(0, simulated.Coverage["transactions that shared rounds"]);
+        Assert.Equal(0, simulated.Coverage["further parts"]);
         simulated.World.Adopt();
         simulated.Tell(new ReplicaId(Ohio, 1), FinishUpgrade.Instance, static _ => { });
         cluster.Advance(Seconds);
 
         Assert.Equal(Epoch.HighestLevel, simulated.Epochs.Newest.Level);
-        Assert.InRange(simulated.Coverage["transactions that shared rounds"], 1, long.MaxValue);
+        Assert.InRange(simulated.Coverage["further parts"], 1, long.MaxValue);
         loop.Stop();
         AssertConverged(cluster);
     }

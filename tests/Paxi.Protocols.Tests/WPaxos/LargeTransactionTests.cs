@@ -19,17 +19,19 @@ public sealed class LargeTransactionTests
     private static readonly ReplicaId s_first = new(1, 1);
 
     /// <summary>Its own effect has made the objects too large for the copy that the client sends to the next replica.</summary>
-    [Fact]
-    public void The_retry_of_a_transaction_that_took_effect_is_not_refused()
+    [Theory]
+    [InlineData(Levels.TwoPhase)]
+    [InlineData(Levels.OneRound)]
+    public void The_retry_of_a_transaction_that_took_effect_is_not_refused(int level)
     {
-        using var cluster = Start();
+        using var cluster = Start(level: level);
         var client = cluster.AddClient(null, static settings => settings with { Timeout = TimeSpan.FromSeconds(20), RetryInterval = TimeSpan.FromMilliseconds(300) });
         Array.ForEach(["y2", "y3"], key => client.Execute(new Set(key, Value(900_000))));
         Array.ForEach(["x", "y"], key => client.Execute(new Set(key, Value(1))));
         var executed = 0;
         cluster.Stepped += (moment, replica) =>
         {
-            // The holds, then the commit.
+            // The transaction has taken effect with one slot in each of its four keys.
             if (moment == Moment.Execute && replica == s_first && ++executed == 4)
             {
                 cluster.Node(s_first).Crash();
@@ -129,10 +131,10 @@ public sealed class LargeTransactionTests
     }
 
     [ExtendedTheory]
-    [InlineData(5)]
-    [InlineData(6)]
+    [InlineData(Levels.TwoPhase)]
+    [InlineData(Levels.OneRound)]
     [Trait("Category", "swarm")]
-    public void Old_versions_limit_a_transaction_only_until_the_upgrade_is_finished(int level)
+    public void Old_versions_do_not_limit_a_transaction(int level)
     {
         using var cluster = Start(level: level);
         var client = cluster.AddClient();
@@ -143,8 +145,7 @@ public sealed class LargeTransactionTests
         }
 
         var reply = client.Execute(new Transact([.. keys.Select(static key => new Set(key, Value(2)))]));
-        Assert.Equal(level == 5 ? Outcome.Failed : Outcome.Done, reply.Outcome);
-        Assert.Equal(level == 5, $"{reply.Error}".Contains("paxi upgrade finish", StringComparison.Ordinal));
+        Assert.Equal(Outcome.Done, reply.Outcome);
     }
 
     /// <summary>One after the other they would take 300 round trips.</summary>

@@ -75,7 +75,7 @@ public sealed class PlacedTests() : OwnersSpec("partition = \"2:,1:m,3:t\"", pro
         PromisedByAll("n", Ballot(1, "1.1"));
         PromisedByAll("z", Ballot(1, "1.1"));
         Assert.Equal(["led n 1.1.1", "led z 1.1.1"], Observed);
-        Assert.Equal("z", Vote().Single().Proposals.Single().Place.Object.ToString());
+        Assert.Equal(["n", "z"], Vote().Single().Proposals.Select(static part => part.Place.Object.ToString()));
 
         // Owned here, and yet its requests go to its home.
         Propose("z=2", sequence: 3);

@@ -13,41 +13,33 @@ public sealed class OwnersSizesTests() : OwnersSpec("retransmit-interval = 50ms,
     /// <summary>For the headers of the network.</summary>
     private const int MostBytes = SystemConfiguration.MaxFrameBytes - 4096;
 
-    /// <summary>A hold has the command and the states of the other objects: it must fit as one.</summary>
     [Fact]
-    public void A_transaction_that_is_too_large_with_its_objects_is_refused_without_effect()
+    public void A_transaction_whose_change_does_not_fit_a_message_is_refused_without_effect()
     {
-        StateOf = static _ => new byte[1_000_000];
+        ChangeOf = static _ => new byte[4_300_000];
         Own("x");
         Own("y");
-        Propose("x,y=" + new string('v', 3_300_000));
+        Propose("x,y=1");
         var refusal = Assert.Single(Assert.Single(Vote()).Proposals).Share!;
         Assert.Equal(ShareKind.Refusal, refusal.Kind);
         var reason = System.Text.Encoding.UTF8.GetString(refusal.States[0].Span);
         Assert.StartsWith("the transaction is too large with the names and states of its objects: 4300", reason, StringComparison.Ordinal);
         Assert.Equal("0", Status("waiting"));
-
-        Propose("x,y=" + new string('v', 3_150_000), sequence: 2);
-        foreach (var step in new[] { "y 2 Hold", "x 3 Commit", "y 3 Release", "x 4 " })
-        {
-            var round = Assert.Single(Vote());
-            var proposal = Assert.Single(round.Proposals);
-            Assert.Equal(step, $"{proposal.Place.Object} {proposal.Place.Slot} {proposal.Share?.Kind}");
-            Assert.InRange(round.SizeHint, 0, MostBytes);
-        }
     }
 
-    [Theory]
-    [InlineData(2_500_000, true)]
-    [InlineData(4_200_000, false)]
-    public void A_hold_is_brief_only_where_the_state_after_it_fits_a_message(int bytes, bool isBrief)
+    [Fact]
+    public void Parts_that_exceed_a_message_together_are_sent_in_several()
     {
-        StateOf = static key => new byte[key == Key("y") ? 2_000_000 : 10];
-        StateAfter = key => new byte[key == Key("y") ? bytes : 20];
-        Array.ForEach(["x", "y", "z"], Own);
-        Propose("x,y,z=1");
-        var holds = Vote().SelectMany(static round => round.Proposals);
-        Assert.Equal([isBrief, true], holds.Select(static hold => hold.Share!.IsBrief));
+        ChangeOf = static _ => new byte[4_150_000];
+        Own("x");
+        Own("y");
+        Propose("x,y=1");
+
+        var rounds = Vote();
+
+        Assert.Equal(["x", "y"], rounds.Select(static round => Assert.Single(round.Proposals).Place.Object.ToString()));
+        Assert.All(rounds, static round => Assert.InRange(round.SizeHint, 0, MostBytes));
+        Assert.Equal("1", Status("committed"));
     }
 
     [Fact]

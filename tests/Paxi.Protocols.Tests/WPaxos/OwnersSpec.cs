@@ -19,25 +19,26 @@ namespace Paxi.Protocols.Tests.WPaxos;
 public abstract class OwnersSpec : ReplicaSpec
 {
     private readonly Dictionary<ObjectKey, (long Slot, Share? Tie)> _executed = [];
+    private readonly int _level;
 
-    private protected OwnersSpec(string settings = "", int zones = 3, int nodes = 3, WPaxosProtocol? protocol = null)
+    private protected OwnersSpec(
+        string settings = "", int zones = 3, int nodes = 3, WPaxosProtocol? protocol = null,
+        int level = Epoch.HighestLevel)
         : base(protocol ?? WPaxosProtocol.WPaxos, settings,
             [.. from zone in Enumerable.Range(1, zones) from node in Enumerable.Range(1, nodes) select new ReplicaId((ushort)zone, (ushort)node)], new DiskOptions())
     {
+        _level = Protocol.Promises.PlacementRules ? level : 0;
         Start();
     }
 
     /// <summary>What the own acceptor says of every object when it is asked.</summary>
     protected (Ballot Ballot, long Decided) Known { get; set; }
 
-    /// <summary>What the learner says an object's state is.</summary>
-    protected Func<ObjectKey, ReadOnlyMemory<byte>> StateOf { get; set; } = static key => key.Bytes;
+    /// <summary>The change that each transaction makes to an object in the learner's dry run.</summary>
+    protected Func<ObjectKey, ReadOnlyMemory<byte>> ChangeOf { get; set; } = static key => key.Bytes;
 
-    /// <summary>And what a transaction makes of it.</summary>
-    protected Func<ObjectKey, ReadOnlyMemory<byte>> StateAfter { get; set; } = static _ => "after"u8.ToArray();
-
-    /// <summary>Whether the deployment has no ID yet.</summary>
-    protected virtual bool IsBeingUpgraded => false;
+    /// <summary>The receipts that the learner has. Each part that it executes adds one.</summary>
+    private protected HashSet<(ObjectKey Object, TransactionId Id)> Receipts { get; } = [];
 
     /// <summary>The learner has executed the object up to that slot, and this ties it.</summary>
     private protected void Execute(ObjectKey key, long slot, Share? tie = null) => _executed[key] = (slot, tie);
@@ -124,7 +125,7 @@ public abstract class OwnersSpec : ReplicaSpec
         {
             Self = Self,
             Quorums = Quorums,
-            Epoch = new Epoch(1, Quorums.Members) { Identity = IsBeingUpgraded ? null : new DeploymentIdentity(1, 1, []) },
+            Epoch = new Epoch(1, Quorums.Members) { Identity = new DeploymentIdentity(1, 1, []), Level = _level },
             Links = new Wires(this),
             Store = Node.Store,
             Journal = system.ActorOf(Listener(static (_, _) => { })),
@@ -165,10 +166,21 @@ public abstract class OwnersSpec : ReplicaSpec
                 var place = _executed.GetValueOrDefault(query.Object);
                 sender.Tell(new TieKnown(query.Object, Math.Max(place.Slot, Known.Decided), place.Tie));
                 break;
+            case GroupQuery query:
+                sender.Tell(Try(query));
+                break;
+            case ReceiptQuery query:
+                var hasReceipt = query.Places.Any(named => Receipts.Contains((named.Object, query.Id)));
+                sender.Tell(new ReceiptKnown(query.Number, hasReceipt));
+                break;
             case ExecuteDecided learn:
                 foreach (var proposal in learn.Proposals)
                 {
                     Execute(proposal.Place.Object, proposal.Place.Slot, proposal.Share is { Ties: true } ? proposal.Share : null);
+                    if (proposal.Share is { Kind: ShareKind.Part } part)
+                    {
+                        Receipts.Add((proposal.Place.Object, part.Id));
+                    }
                 }
 
                 NoteTold(message);
@@ -177,6 +189,22 @@ public abstract class OwnersSpec : ReplicaSpec
                 NoteTold(message);
                 break;
         }
+    }
+
+    private GroupTried Try(GroupQuery query)
+    {
+        var tried = new GroupTried(query.Id.Number, query.Places.Count)
+        {
+            Count = query.Transactions.Count,
+            Drops = [.. query.Places.Select(static _ => Array.Empty<long>())],
+        };
+        foreach (var (place, changes) in query.Places.Zip(tried.Changes))
+        {
+            changes.AddRange(query.Transactions.Where(transaction => transaction.Objects.Contains(place.Object))
+                .Select(_ => ChangeOf(place.Object)));
+        }
+
+        return tried;
     }
 
     private sealed class Wires(OwnersSpec spec) : ILinks

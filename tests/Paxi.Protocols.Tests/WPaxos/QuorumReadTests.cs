@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Planted;
@@ -97,7 +98,7 @@ public sealed class QuorumReadTests
             Seams.Hands(context => context.Sending((_, message) => isLost(message) ? null : message)));
         plants = isPlanted ? plants.AddRange(QuorumReadBugs.IgnoresHolds) : plants;
         var protocol = new PlantedProtocol(QuorumReadBugs.All[0] with { Plants = plants });
-        using var cluster = Start(California, Virginia, "read = log", protocol: protocol);
+        using var cluster = Start(California, Virginia, "read = log", protocol: protocol, level: Levels.TwoPhase);
         cluster.Simulated.Tolerates = isPlanted ? Tolerated.Everything : default;
         cluster.Do(California, Write("a"));
         cluster.Do(California, new Put("k", new byte[] { 1 }));
@@ -116,11 +117,29 @@ public sealed class QuorumReadTests
         Assert.Equal(isPlanted ? 1 : 2, cluster.Do(Virginia, s_read).Value!.Value.Span[0]);
     }
 
+    [Fact]
+    public void An_acknowledged_transaction_is_read_although_its_decision_is_not_announced()
+    {
+        var plants = WPaxosBugs.Owners(Seams.Hands(static context => context.Sending(static (_, sent) => sent switch
+        {
+            Accepts accepts => accepts with { Decided = [] },
+            Decided { Proposals: [{ Share: not null }, ..] } or DecidedUpTo { Places: [_, _, ..] } => null,
+            _ => sent,
+        })));
+        var protocol = new PlantedProtocol(QuorumReadBugs.All[0] with { Plants = plants });
+        using var cluster = Start(California, Virginia, "read = log", protocol: protocol);
+        cluster.Do(California, new Transact([Write("a", 2), Write("k", 2)]));
+
+        Assert.Equal(2, cluster.Do(Virginia, s_read).Value!.Value.Span[0]);
+    }
+
     /// <summary>The first read goes to the owner, and measures the distances.</summary>
     private static ThreeRegionCluster Start(
-        int owner, int reader, string settings = "", int nodes = 1, IProtocol? protocol = null)
+        int owner, int reader, string settings = "", int nodes = 1, IProtocol? protocol = null,
+        int level = Epoch.HighestLevel)
     {
-        var cluster = new ThreeRegionCluster($"{NoMoves}\n{settings}", protocol ?? WPaxosProtocol.WPaxos, nodes);
+        var cluster = new ThreeRegionCluster(
+            $"{NoMoves}\n{settings}", protocol ?? WPaxosProtocol.WPaxos, nodes, level);
         cluster.Do(owner, Write("k"));
         cluster.Advance(1);
         for (var read = 0; read < 2; read++)

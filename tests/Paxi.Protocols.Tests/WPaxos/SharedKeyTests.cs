@@ -183,21 +183,6 @@ public sealed class SharedKeyTests(ITestOutputHelper output)
         AssertFast(Load(cluster, rate: 30, zone => (zone, Order(zone, Write("warehouse"))), seconds: 10));
     }
 
-    /// <summary>Three rounds of 11 ms allow 30 orders a second. The clients begin 90, and wait for 10 s.</summary>
-    [ExtendedFact]
-    public void Before_the_upgrade_is_finished_throughput_levels_off_under_overload()
-    {
-        using var cluster = new ThreeRegionCluster(level: 5);
-
-        var results = Load(cluster, rate: 30, zone => (zone, Order(zone, Write("warehouse"))), seconds: 40);
-
-        var rates = Enumerable.Range(0, 8).Select(period =>
-            results.Count(result => result.IsDone && (int)(result.EndedAt.TotalSeconds / 5) == period) / 5.0).ToList();
-        output.WriteLine($"orders a second: {string.Join(", ", rates)}");
-        Assert.All(rates[1..], static rate => Assert.InRange(rate, 20, 31));
-        AssertFast(Load(cluster, rate: 3, zone => (zone, Order(zone, Write("warehouse")))));
-    }
-
     private static void AssertFast(List<Result> results)
     {
         Assert.Equal(0, results.Count(static result => !result.IsDone));
@@ -229,7 +214,7 @@ public sealed class SharedKeyTests(ITestOutputHelper output)
             var began = world.Now;
             var (zone, command) = next(1 + _random.Next(3));
             cluster.ClientIn(zone).Send(command,
-                reply => results.Add(new Result(reply.Outcome == Outcome.Done, world.Now - began, world.Now - start)));
+                reply => results.Add(new Result(reply.Outcome == Outcome.Done, world.Now - began)));
             cluster.Advance(-Math.Log(1 - _random.NextDouble()) / (3 * rate));
         }
 
@@ -240,5 +225,5 @@ public sealed class SharedKeyTests(ITestOutputHelper output)
         return results;
     }
 
-    private sealed record Result(bool IsDone, TimeSpan Took, TimeSpan EndedAt);
+    private sealed record Result(bool IsDone, TimeSpan Took);
 }

@@ -100,6 +100,87 @@ public sealed class StoredFormatTests
     }
 
     [Fact]
+    public void The_release_of_a_brief_hold_from_below_level_6_replaces_the_state()
+    {
+        var (key, store, after) = (new ObjectKey("y"), new KeyValueStore(), new WireWriter());
+        var states = new ReplicatedObjects(store, new SessionLimits());
+        store.ReadObject(key, Bytes("02 026e77 0162"));
+        states.WriteObject(key, after.Buffer);
+        store.ReadObject(key, Bytes("01 0162"));
+        var hold = WPaxosWire.ReadHeader(Bytes(
+            "01 0900000000000000 02 "                                 // a hold of attempt 2
+            + "02 0178 0100010001000000 01 0179 0100010001000000 02 " // slot 1 of "x" and slot 2 of "y"
+            + $"00 00 01 {after.Length:x2} "                          // no command, and one state
+            + Convert.ToHexString(after.WrittenSpan))).Header.Tie!;
+        var executor = new SlotExecutor(states, new Receipts(), static _ => { });
+        var release = new Proposal(hold.Places[1] with { Slot = 3 }, hold.Command, hold.Of(ShareKind.Release));
+
+        Assert.Null(executor.Execute(release, hold, results: null));
+        Assert.Equal(after.ToArray(), executor.StateOf(key).ToArray());
+    }
+
+    [Fact]
+    public void A_part_and_a_cleanup_are_read_executed_and_written_unchanged()
+    {
+        var part = ReadVote(
+            "0179 0100010001000000 02 00 00 "              // slot 2 of "y", without commands
+            + "08 0900000000000000 02 "                    // a part of attempt 2
+            + "02 0178 0100010001000000 01 0179 0100010001000000 02 " // slot 1 of "x" and slot 2 of "y"
+            + "00 00 01 17 "                               // no command, and one change:
+            + "01 0500000000000000 01 01 00 00 "           // command 1 of session 5 is done, without a result;
+            + "01 00 00 01 03026e77 00 01 "                // the value "nw" precedes one old version
+            + "01 01 01");                                 // it drops the receipt of slot 1, which is decided
+        var cleanup = ReadVote(
+            "0179 0100010001000000 03 00 00 "              // slot 3 of "y", without commands
+            + "09 0000000000000000 00 "                    // a cleanup, which has no ID
+            + "01 0179 0000000000000000 00 00 00 00 "      // its own object, no command, and no changes
+            + "01 02 01");                                 // it drops the receipt of slot 2, which is decided
+        var (key, store, receipts) = (new ObjectKey("y"), new KeyValueStore(), new Receipts());
+        var executor = new SlotExecutor(new ReplicatedObjects(store, new SessionLimits()), receipts, static _ => { });
+        store.ReadObject(key, Bytes("02 0162 0161"));
+        receipts.Replace(key, [new Receipt(new TransactionId(9, 1), 1, [])]);
+
+        Assert.Null(executor.Execute(part, tie: null, results: null));
+        var receipt = Assert.Single(receipts.Of(key));
+        Assert.Equal((new TransactionId(9, 2), 2), (receipt.Id, receipt.Slot));
+        Assert.Equal([part.Share!.Primary], receipt.Others);
+
+        Assert.Null(executor.Execute(cleanup, tie: null, results: null));
+        Assert.Empty(receipts.Of(key));
+        var state = new WireWriter();
+        store.WriteObject(key, state.Buffer);
+        Assert.Equal(Bytes("02 026e77 0162"), state.ToArray());
+
+        static Proposal ReadVote(string hex)
+        {
+            var reader = new WireReader(Bytes(hex));
+            var vote = WPaxosWire.ReadProposal(ref reader);
+            Assert.True(Validation.IsProposal(vote, vote.Place.Ballot.Owner));
+            Assert.Equal(Bytes(hex), WPaxosJournal.Vote(vote with { Form = default }).Value.ToArray());
+            return vote;
+        }
+    }
+
+    [Fact]
+    public void A_header_with_receipts_is_read_and_written_unchanged()
+    {
+        var bytes = Bytes(
+            "0a 02 "                                                // two receipts:
+            + "0900000000000000 02 04 01 0178 0100010001000000 01 " // attempt 2 in slot 4, and in slot 1 of "x"
+            + "0900000000000000 03 05 01 017a 0100010001000000 07 " // attempt 3 in slot 5, and in slot 7 of "z"
+            + "00");                                                // no tie
+
+        var (header, state) = WPaxosWire.ReadHeader(bytes);
+
+        Assert.Equal((null, 0), (header.Tie, state.Length));
+        Assert.Equal([(2, 4, "x", 1), (3, 5, "z", 7)], header.Receipts.Select(static receipt =>
+            (receipt.Id.Number, receipt.Slot, $"{receipt.Others.Single().Object}", receipt.Others[0].Slot)));
+        var (states, writer) = (new ReplicatedObjects(new KeyValueStore(), new SessionLimits()), new WireWriter());
+        WPaxosWire.WriteWithHeader(new ObjectKey("y"), states, header, writer);
+        Assert.Equal(bytes, writer.ToArray()[..bytes.Length]);
+    }
+
+    [Fact]
     public void The_lost_journals_of_a_zone_are_followed_by_its_number()
     {
         var unmarked = Epoch.Generation.LostJournals;

@@ -1,5 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
@@ -97,11 +98,11 @@ public sealed class SweepCounterexampleTests : SweepScenario
         Do("1.1", new Transact([new Delete("a"), new Set("b", Value())]));
         Bury("gone");
         return !NextErased().Contains("a");
-    });
+    }, Levels.TwoPhase);
 
-    private void Compare(PlantedBug bug, Func<bool> isCorrect)
+    private void Compare(PlantedBug bug, Func<bool> isCorrect, int level = Epoch.HighestLevel)
     {
-        Start($"{Eager}, {FarRule}, read = leader", bug);
+        Start($"{Eager}, {FarRule}, read = leader", bug, level: level);
         Cluster.Tolerates = Tolerated.Everything;
         using (Cluster)
         {
@@ -109,7 +110,7 @@ public sealed class SweepCounterexampleTests : SweepScenario
         }
 
         Heal();
-        Start($"{Eager}, {FarRule}, read = leader");
+        Start($"{Eager}, {FarRule}, read = leader", level: level);
         Assert.True(isCorrect());
     }
 }

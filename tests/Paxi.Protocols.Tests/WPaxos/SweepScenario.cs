@@ -3,6 +3,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -41,7 +42,8 @@ public abstract class SweepScenario : IDisposable
     }
 
     private protected void Start(
-        string settings = Eager, PlantedBug? bug = null, ReplicaId? notUpgraded = null, int nodes = 1)
+        string settings = Eager, PlantedBug? bug = null, ReplicaId? notUpgraded = null, int nodes = 1,
+        int level = Epoch.HighestLevel)
     {
         var protocol = new PlantedProtocol(new PlantedBug("lossy", "", "")
         {
@@ -58,6 +60,7 @@ public abstract class SweepScenario : IDisposable
             Nodes = nodes,
             SpareZones = 1,
             IsNew = true,
+            SupportedLevel = level,
             Settings = $"grid.fz = 1, {settings}",
         });
         Cluster.NotUpgraded.UnionWith(Cluster.Replicas.Where(id => id == notUpgraded));

@@ -142,7 +142,7 @@ public sealed class SweepTests : SweepScenario
     [Fact]
     public void The_primary_of_an_unfinished_transaction_stays()
     {
-        Start();
+        Start(level: Levels.TwoPhase);
         Bury("a");
         Bury("gone");
         IsLost = static (_, _, message) => message is Accepts { Proposals: [{ Share.Kind: ShareKind.Commit }] };
@@ -150,6 +150,20 @@ public sealed class SweepTests : SweepScenario
         Assert.Equal(["gone"], NextErased());
         Heal();
         Do("2.1", new Set("b", Value()));
+    }
+
+    [Fact]
+    public void The_keys_of_a_transaction_are_erased_after_their_receipts_are_dropped()
+    {
+        Start();
+        Do("1.1", new Transact([new Set("a", Value()), new Set("b", Value()), new Set("c", Value())]));
+        Do("1.1", new Transact([new Delete("a"), new Delete("b")]));
+
+        var erased = NextErased();
+        Until(() => erased.Count == 2);
+
+        Assert.Equal(["a", "b"], erased.Order());
+        Assert.NotNull(Do("2.1", new Get("c")).Value);
     }
 
     [Fact]

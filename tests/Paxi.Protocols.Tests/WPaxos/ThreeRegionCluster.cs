@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
@@ -69,6 +70,37 @@ internal sealed class ThreeRegionCluster : IDisposable
         Simulated.World.Run(() => replies.Count == count, TimeSpan.FromSeconds(30));
         Assert.Equal(count, replies.Count(static reply => reply.Outcome == Outcome.Done));
         return keys;
+    }
+
+    /// <summary>Acquires a free lock for a minute.</summary>
+    public LockTenure Acquire(int zone, KeyLock keys)
+    {
+        var wall = Simulated.Nodes[0].System.ActorSystem.Scheduler.Now;
+        var view = new LockView(keys, new LockClock(() => Simulated.World.NowTicks, () => wall));
+        var acquisition = new LockAcquisition(
+            view, zone, TimeSpan.FromMinutes(1), default, LockWait.NeverIgnoringClaims);
+        foreach (var step in acquisition.Steps())
+        {
+            step.Commands.Select(command => Do(zone, command)).ToArray().CopyTo(step.Replies, 0);
+        }
+
+        return Assert.IsType<LockTenure>(acquisition.Tenure);
+    }
+
+    /// <summary>Restarts the replicas in turn with support for this level, and finishes the upgrade.</summary>
+    public void UpgradeTo(int level)
+    {
+        Simulated.SupportedLevel = level;
+        foreach (var node in Simulated.Nodes)
+        {
+            node.Restart();
+            Advance(2);
+        }
+
+        Simulated.World.Adopt();
+        Simulated.Tell(new ReplicaId(Ohio, 1), FinishUpgrade.Instance, static _ => { });
+        Advance(3);
+        Assert.Equal(level, Simulated.Epochs.Newest.Level);
     }
 
     /// <summary>The virtual milliseconds that the command takes.</summary>

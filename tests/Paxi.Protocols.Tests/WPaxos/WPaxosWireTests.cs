@@ -25,6 +25,15 @@ public sealed class WPaxosWireTests : IDisposable
     private const byte FirstTag = 64;
     private static readonly ReplicaId s_from = new(2, 3);
     private static readonly WireRegistry s_registry = WireRegistry.Of(WPaxosProtocol.WPaxos);
+    private static readonly Gen<long> s_slots = Gen.Long[2, Validation.MaxSlot - 1];
+
+    private static readonly Gen<TransactionId> s_ids =
+        Gen.Select(Gen.ULong, Gen.Long[0, long.MaxValue], static (start, number) => new TransactionId(start, number));
+
+    /// <summary>Places of at least three objects, in ascending order.</summary>
+    private static readonly Gen<Place[]> s_places = Gen.Select(Gen.UInt, s_slots).Array[3, 9].Select(static all =>
+        all.Select(static (one, at) => new Place(new($"k{at}"), new Ballot(one.Item1, s_from), one.Item2)).ToArray());
+
     private readonly ActorSystem _system = ActorSystem.Create("wire", Reference.Whole);
 
     public WPaxosWireTests() => WireExtension.Attach(_system, s_registry);
@@ -75,6 +84,84 @@ public sealed class WPaxosWireTests : IDisposable
             Assert.All(read.Proposals, one => Assert.Equal(stamp, one.Stamp));
             Assert.InRange(Body(sent).Length, 0, sent.SizeHint);
         });
+
+    [Fact]
+    public void A_part_and_a_cleanup_keep_their_changes_and_drops() =>
+        Gen.Select(s_ids, s_places, Gen.Byte.Array[0, 40].Array[0, 5], s_slots.Array[0, 70]).ForAll(100, sample =>
+        {
+            var (id, places, changes, drops) = sample;
+            var part = new Share(ShareKind.Part, id, places, Batch.NoOp, [.. changes.Select(static one => one)])
+            {
+                HasChanges = true,
+                Drops = drops,
+            };
+            var cleanup = part.Of(ShareKind.Cleanup) with { Drops = drops };
+            var sent = new Decided(s_from, [new(places[0], Batch.NoOp, part), new(places[0], Batch.NoOp, cleanup)]);
+
+            var read = Assert.IsType<Decided>(Read(Frame(sent)));
+
+            Assert.Equal(Text(sent), Text(read));
+            Assert.Equal([(true, Text(drops)), (false, Text(drops))],
+                read.Proposals.Select(static one => (one.Share!.HasChanges, Text(one.Share.Drops))));
+            Assert.InRange(Body(sent).Length, 0, sent.SizeHint);
+        });
+
+    [Fact]
+    public void A_header_keeps_its_receipts_and_its_tie() => Gen.Select(
+        Gen.Select(s_ids, s_slots, s_places, static (id, slot, others) => new Receipt(id, slot, others)).Array[0, 6],
+        s_places, Gen.Bool).ForAll(100, sample =>
+    {
+        var (receipts, places, isTied) = sample;
+        var header = new StateHeader(isTied ? new(ShareKind.Commit, default, places, Batch.NoOp, []) : null, receipts);
+        var states = new ReplicatedObjects(new KeyValueStore(), new SessionLimits());
+        var (whole, state) = (new WireWriter(), new WireWriter());
+        WPaxosWire.WriteWithHeader(places[0].Object, states, header, whole);
+        states.WriteObject(places[0].Object, state.Buffer);
+
+        var read = WPaxosWire.ReadHeader(whole.WrittenMemory);
+
+        Assert.Equal(Text(header), Text(read.Header));
+        Assert.Equal(state.ToArray(), read.State.ToArray());
+        for (var length = 0; length < whole.Length - state.Length; length += 7)
+        {
+            Assert.Throws<WireFormatException>(() => WPaxosWire.ReadHeader(whole.WrittenMemory[..length]));
+        }
+    });
+
+    [Fact]
+    public void Only_the_parts_and_cleanups_that_an_owner_proposes_are_valid() => s_places.ForAll(100, named =>
+    {
+        var ballot = new Ballot(1, s_from);
+        Place[] places = [.. named.Select(place => place with { Ballot = ballot })];
+        var commands = BatchWriter.Block(1, 1, [(1, default)]);
+        var primary = new Share(ShareKind.Part, default, places, Batch.NoOp, []) { HasChanges = true };
+        var other = primary with { Places = [places[0], places[^1]] };
+        var cleanup = new Share(ShareKind.Cleanup, default, [new Place(places[0].Object, default, 0)], Batch.NoOp, []);
+        Proposal[] valid = [In(places[0], commands, primary), In(places[^1], Batch.NoOp, other), At(cleanup)];
+        Proposal[] invalid =
+        [
+            At(primary),
+            In(places[0], commands, primary with { Places = [places[0]] }),
+            In(places[0], commands, primary with { Places = [.. Enumerable.Reverse(places)] }),
+            In(places[0], commands, primary with { Command = commands }),
+            In(places[0] with { Slot = places[0].Slot + 1 }, commands, primary),
+            In(places[0], commands, primary) with { Decided = places[0].Slot - 2 },
+            In(places[^1], commands, other),
+            In(places[^1], Batch.NoOp, primary),
+            In(places[1], Batch.NoOp, other),
+            In(places[0], commands, cleanup),
+            In(places[1], Batch.NoOp, cleanup),
+            At(cleanup with { Places = places }),
+            At(cleanup with { States = [new byte[1]] }),
+        ];
+
+        Assert.All(valid, static proposal => Assert.True(Validation.IsProposal(proposal, s_from)));
+        Assert.All(invalid, static proposal => Assert.False(Validation.IsProposal(proposal, s_from)));
+
+        Proposal At(Share share) => In(places[0], Batch.NoOp, share);
+
+        static Proposal In(Place place, Batch batch, Share share) => new(place, batch, share, place.Slot - 1);
+    });
 
     [Fact]
     public void Only_the_mode_leader_follows_the_released_form_of_a_forwarded_batch()
@@ -147,6 +234,8 @@ public sealed class WPaxosWireTests : IDisposable
             new(places[0], Batch.NoOp, Share(ShareKind.Commit, Batch.NoOp) with { HasChanges = true }, 2),
             new(places[1], batch, Share(ShareKind.Release, Batch.NoOp), 1),
             new(places[1], Batch.NoOp, Share(ShareKind.Abandon, Batch.NoOp), 1),
+            new(places[0], batch, Share(ShareKind.Part, Batch.NoOp, new byte[] { 7 }) with { HasChanges = true }, 4),
+            new(places[1], Batch.NoOp, Share(ShareKind.Cleanup, Batch.NoOp) with { Drops = [1, long.MaxValue] }, 1),
         ];
         return
         [

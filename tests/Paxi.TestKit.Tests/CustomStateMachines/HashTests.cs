@@ -193,7 +193,8 @@ public sealed class HashTests
     {
         var watch = new MachineMonitor(new PartedFiles(), TimeSpan.FromSeconds(1), 1, static () => TimeSpan.Zero);
         var objects = new ReplicatedObjects(new PartedFiles(), new SessionLimits(), watch);
-        objects.Try([new ObjectKey("a")], BatchWriter.Block(7, 1, [(1L, (ReadOnlyMemory<byte>)"put a 1"u8.ToArray())]));
+        var tried = BatchWriter.Block(7, 1, [(1L, (ReadOnlyMemory<byte>)"put a 1"u8.ToArray())]);
+        objects.TryForChanges([new ObjectKey("a")], tried, new ResultBlocks(1));
         objects.Execute(
             [new ObjectKey("b")], BatchWriter.Block(7, 1, [(2L, (ReadOnlyMemory<byte>)"put b 1"u8.ToArray())]), null);
         Assert.Equal("b", Assert.Single(watch.Hashes.Latest()).Point.Name);

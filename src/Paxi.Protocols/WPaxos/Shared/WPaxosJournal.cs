@@ -19,6 +19,16 @@ namespace Paxi.Protocols.WPaxos;
 /// The keys of table 2 use big-endian numbers, so that the votes of one object's log are adjacent and sorted by slot. A
 /// vote is deleted only when its object's durable state covers it, so after a restart those states show which votes
 /// were deleted.
+/// <para>
+/// A proposal and the header of a state may have a <see cref="Share"/>. Each new form has its own first byte:
+/// </para>
+/// <code>
+/// 0                                               no share
+/// 1 to 5    ID, places, command, states           a share of that ShareKind
+/// 7         kind, ID, places, command, changes    from level 6: a hold or a commit with changes
+/// 8, 9      ID, places, command, changes, drops   from level 7: a part or a cleanup
+/// 10        receipts, and then one of the above   from level 7, in a header; each has an ID, a slot and places
+/// </code>
 /// </summary>
 internal static class WPaxosJournal
 {

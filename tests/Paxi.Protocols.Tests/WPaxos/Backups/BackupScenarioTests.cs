@@ -11,16 +11,19 @@ namespace Paxi.Protocols.Tests.WPaxos.Backups;
 public sealed class BackupScenarioTests : BackupScenario
 {
     [Theory]
-    [InlineData(Omission.None)]
-    [InlineData(Omission.FirstWait)]
-    public void An_acknowledged_transaction_of_a_failed_zone_is_saved(Omission omission)
+    [InlineData(Omission.None, Levels.TwoPhase)]
+    [InlineData(Omission.FirstWait, Levels.TwoPhase)]
+    [InlineData(Omission.None, Levels.OneRound)]
+    [InlineData(Omission.FirstWait, Levels.OneRound)]
+    public void An_acknowledged_transaction_of_a_failed_zone_is_saved(Omission omission, int level)
     {
-        Start();
+        Start(level: level);
         Transfer("1", "3.1");
         Pass(1);
-        IsLost = static (from, _, sent) => from == "3.1" && Releases(sent);
+        IsLost = (from, _, sent) =>
+            from == "3.1" && (level == Levels.TwoPhase ? Releases(sent) : sent is Decided or DecidedUpTo);
         Transfer("2", "3.1");
-        Pass(0.3);
+        Pass(level == Levels.TwoPhase ? 0.3 : 0);
         Cluster.Node("3.1").Crash();
 
         Assert.Equal(omission == Omission.None, Finish(Begin(omission, "1.1 2.1 3.1")) == "a=2 b=2");
@@ -32,7 +35,7 @@ public sealed class BackupScenarioTests : BackupScenario
     [InlineData(Omission.Completion)]
     public void A_transaction_is_completed_if_its_release_comes_after_the_copy(Omission omission)
     {
-        Start();
+        Start(level: Levels.TwoPhase);
         Transfer("1");
         var backup = PauseAt(BeginWithoutCut(omission, "1.1 2.1 3.1"), BackupStep.List);
         IsLost = static (_, _, sent) => Releases(sent);
