@@ -88,6 +88,19 @@ public sealed class ResentRequestTests : IDisposable
     }
 
     [Fact]
+    public void The_resend_of_a_queued_transaction_with_a_new_first_key_is_forwarded()
+    {
+        Start();
+        _cluster.AddClient().Send(Transfer("order1", "stock"), _replies.Add);
+        Pass(0.1);
+
+        AddImpatientClient().Send(Transfer("order2", "stock"), _replies.Add);
+        Pass(10);
+
+        AssertThatTheIdleZoneOnlyForwarded();
+    }
+
+    [Fact]
     public void A_client_returns_to_a_slow_replica_before_it_creates_keys_elsewhere()
     {
         Start();
@@ -111,7 +124,7 @@ public sealed class ResentRequestTests : IDisposable
 
     private void AssertThatTheIdleZoneOnlyForwarded()
     {
-        Assert.Equal(0, Count(IdleZone, "steals") + Count(IdleZone, "first-touches"));
+        Assert.Equal(0, Count(IdleZone, "steals") + Count(IdleZone, "first-touches") + Count(IdleZone, "losses"));
         Assert.NotEqual(0, Count(IdleZone, "passed-on"));
         Assert.NotEmpty(_replies);
         Assert.All(_replies, static reply => Assert.Equal(Outcome.Done, reply.Outcome));
