@@ -1,5 +1,7 @@
 using Paxi.Actors.Backups;
 using Paxi.Actors.Clients;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Xunit;
@@ -27,6 +29,41 @@ public sealed class BackupScenarioTests : BackupScenario
         Cluster.Node("3.1").Crash();
 
         Assert.Equal(omission == Omission.None, Finish(Begin(omission, "1.1 2.1 3.1")) == "a=2 b=2");
+    }
+
+    [Theory]
+    [InlineData(Omission.None)]
+    [InlineData(Omission.SecondWait)]
+    [InlineData(Omission.Completion)]
+    public void A_transaction_is_completed_if_a_part_is_in_doubt_during_the_copy(Omission omission)
+    {
+        Start(bug: new PlantedBug("3.1 announces only the first key", "", "")
+        {
+            Checks = [],
+            Plants = new Dictionary<string, Plant>
+            {
+                [WPaxosRoles.Owners] = static (role, context) => role.Props(
+                    context.Self.Zone == 3 ? context.Sending(static (_, sent) => OnlyOfFirstKey(sent)) : context),
+            },
+        });
+        Transfer("1", "3.1");
+        Pass(5);
+        var backup = PauseAt(BeginWithoutCut(omission, "1.1 2.1"), BackupStep.List);
+        IsLost = static (from, _, sent) => from == "3.1" && sent is ObjectState;
+        Transfer("2", "3.1");
+        Pass(0.1);
+        Cluster.Node("3.1").Crash();
+
+        Assert.Equal(omission == Omission.None ? "a=2 b=2" : "a=2 b=1", Finish(backup));
+
+        static IWireMessage OnlyOfFirstKey(IWireMessage sent) => sent switch
+        {
+            Decided decided => decided with { Proposals = [.. decided.Proposals.Where(one => IsFirst(one.Place))] },
+            DecidedUpTo decided => decided with { Places = [.. decided.Places.Where(IsFirst)] },
+            _ => sent,
+        };
+
+        static bool IsFirst(Place place) => place.Object == new ObjectKey("a");
     }
 
     [Theory]
