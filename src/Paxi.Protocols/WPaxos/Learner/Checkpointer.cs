@@ -11,7 +11,8 @@ namespace Paxi.Protocols.WPaxos;
 /// any other change is dirty, until a checkpoint writes its state. A checkpoint of the dirty objects begins:
 /// <list type="bullet">
 /// <item>after the configured number of slots or bytes;</item>
-/// <item>after a delay, when many objects are dirty, a state was fetched, or results have expired;</item>
+/// <item>after a delay, when many objects are dirty, a state was fetched, a slot was too large for the log, or results
+/// have expired;</item>
 /// <item>earlier on a disk with little room;</item>
 /// <item>when the acceptor asks, so that it can delete votes;</item>
 /// <item>while the sync role waits for slots to become durable;</item>
@@ -69,7 +70,7 @@ internal sealed class Checkpointer(
     /// <summary>Whether a checkpoint is due as soon as any object is dirty.</summary>
     private bool _isWanted;
 
-    /// <summary>When a checkpoint is due because of many changes, a fetched state, or expired results.</summary>
+    /// <summary>When a checkpoint is due because of unlogged slots, a fetched state, or expired results.</summary>
     private TimeSpan? _rewriteAt;
 
     /// <summary>Whether the disk has room to store new slots twice: in the log, and later in checkpoints.</summary>
@@ -84,9 +85,15 @@ internal sealed class Checkpointer(
 
     public void OnExecuted(Proposal proposal, TimeSpan now)
     {
-        if (!MayLog || !log.TryAdd(proposal, context.Epoch.Number, now))
+        if (!MayLog)
         {
             OnUnlogged(proposal.Place, proposal.Size, now);
+        }
+        else if (!log.TryAdd(proposal, context.Epoch.Number, now))
+        {
+            // A replica that was not asked to vote has this slot, and the object's later ones, only in memory.
+            OnUnlogged(proposal.Place, proposal.Size, now);
+            _rewriteAt ??= now + options.ResultRetention;
         }
     }
 
