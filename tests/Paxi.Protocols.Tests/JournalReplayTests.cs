@@ -4,6 +4,9 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos;
 using Xunit;
 
 namespace Paxi.Protocols.Tests;
@@ -130,9 +133,50 @@ public sealed class JournalReplayTests
     }
 
     [Theory]
+    [InlineData("", "", "a b c")]
+    [InlineData("a", "", "")]
+    [InlineData("c", "", "")]
+    [InlineData("", "c", "a b c")]
+    [InlineData("a", "c", "b c")]
+    public void The_votes_for_a_transaction_count_only_if_all_are_there_or_one_was_executed(
+        string missing, string executed, string expected)
+    {
+        using var cluster = new PlainCluster("m2paxos", 1, 3);
+        cluster.Do(cluster.Replicas[0], new Transact([Set("a", "new"), Set("b", "new"), Set("c", "new")]));
+        var node = cluster[cluster.Replicas[0]];
+        var parts = WPaxosJournal.ReadVotes(node.Store).Select(static vote => vote.Proposal).ToList();
+        Assert.Equal([ShareKind.Part, ShareKind.Part, ShareKind.Part], parts.Select(static part => part.Share!.Kind));
+        foreach (var part in parts.Where(part => part.Place.Object == new ObjectKey(executed)))
+        {
+            var record = new WireWriter();
+            JournalLogs.BeginRecord(1, record);
+            WPaxosWire.WriteProposal(part, record);
+            node.Disk.Store(JournalLogs.Append(JournalLogs.ExecutedLogTable, 0, record));
+        }
+
+        node.Disk.Store(WPaxosJournal.DeleteVote(new ObjectKey(missing), slot: 1));
+
+        Assert.Equal(expected, string.Join(' ', Keys(cluster.Replay(cluster.Replicas[0])).Keys));
+    }
+
+    /// <summary>Such a slot is too large for the executed log, and the other zones have no vote for it.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_large_value_that_another_zone_decided_alone_is_stored_without_further_writes(bool isTransaction)
+    {
+        using var cluster = new PlainCluster("wpaxos", 3, 1, "grid.fz = 0, sessions.result-retention = 1s");
+        var large = Set("k", new string('v', 100_000));
+        cluster.Do(cluster.Replicas[0], isTransaction ? new Transact([Set("a", "small"), large]) : large);
+        cluster.Pass(5);
+
+        Assert.Contains("k", Keys(cluster.Replay(cluster.Replicas[1])).Keys);
+    }
+
+    [Theory]
     [InlineData("wpaxos")]
     [InlineData("m2paxos")]
-    public void A_transaction_is_complete_before_its_objects_are_released(string algorithm)
+    public void The_journal_of_the_owner_has_the_whole_transaction_at_the_moment_of_its_answer(string algorithm)
     {
         using var cluster = new PlainCluster(algorithm, 1, 3, Snapshots);
         var asked = cluster.Replicas[0];

@@ -8,12 +8,16 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Rewrites the journal after the removal of a lost zone (step 4 in LossPlanner.cs), one batch per instance. Each
-/// affected object gets a checkpoint that includes its votes up to the first gap, and loses all votes. Objects are
-/// rewritten in ascending order, and a transaction's commit record is in its first object, so that record is found
+/// affected object gets a checkpoint that includes its votes up to the first gap, and loses all votes.
+/// <para>
+/// The first batch determines the <see cref="SurvivingRecords"/> before any vote is deleted, and stores them for the
+/// later batches. It reads only the affected objects, because the others may differ between replicas. A two-phase
+/// commit has its commit record in its first object. Objects are rewritten in ascending order, so that record is found
 /// before the prepare records (holds) in the other objects.
+/// </para>
 /// <code>
 /// table 8   0                             format (1), joint epoch, 0 | 1 next object   the progress
-///           1, start u64, number varint   (empty)                                      a commit that was found
+///           1, start u64, number varint   (empty)                                      a committed transaction
 /// </code>
 /// </summary>
 internal sealed class LossJournal
@@ -118,6 +122,11 @@ internal sealed class LossJournal
 
     private List<JournalWrite> RewriteFrom(ObjectKey first)
     {
+        if (first == default)
+        {
+            _replay.Committed.UnionWith(FindSurvivingRecords());
+        }
+
         var count = 0;
         foreach (var (key, checkpoint) in ObjectsFrom(first))
         {
@@ -131,9 +140,26 @@ internal sealed class LossJournal
             {
                 Rewrite(key, checkpoint);
             }
+            else if (checkpoint is var (place, state) && NamesRestored(state))
+            {
+                _replay.Restore(place, state);
+                WriteCheckpoint(place, _replay.Objects[key].Tie);
+            }
         }
 
         return [.. _writes, JournalWrite.DeleteRange(Table, s_commitsStart, s_commitsEnd), Progress(_loss, next: null)];
+    }
+
+    private HashSet<TransactionId> FindSurvivingRecords()
+    {
+        var votes = WPaxosJournal.ReadVotes(_store).Where(vote => _loss.Restores(vote.Place.Object));
+        var receipts = WPaxosJournal.ReadStates(_store).Where(stored => _loss.Restores(stored.Place.Object))
+            .SelectMany(static stored => WPaxosWire.ReadHeader(stored.State).Header.Receipts);
+        return SurvivingRecords.Find(votes.Select(static vote => vote.Proposal), StateOf, receipts);
+
+        (long Slot, Share? Tie) StateOf(ObjectKey key) => WPaxosJournal.FindState(_store, key) is var (place, state)
+            ? (place.Slot, WPaxosWire.ReadHeader(state).Header.Tie)
+            : default;
     }
 
     /// <summary>Merges the checkpoints with the promises, because an object with votes always has a promise.</summary>
@@ -165,7 +191,7 @@ internal sealed class LossJournal
 
         foreach (var (_, vote) in HasVotes(key) ? WPaxosJournal.ReadVotes(_store, key) : [])
         {
-            _replay.TryExecute(vote);
+            _replay.TryExecute(vote, IsCommitted);
             _writes.Add(WPaxosJournal.DeleteVote(key, vote.Place.Slot));
             _bytes += vote.Size;
         }
@@ -181,7 +207,23 @@ internal sealed class LossJournal
         // After a change of the rules, an object that is not rewritten may still wait for this commit.
         var (last, tie) = rebuilt;
         var isAwaited = tie is { Kind: ShareKind.Commit } && !tie.Objects().All(_loss.Restores);
-        _writes.Add(WPaxosJournal.State(last, _states, new StateHeader(isAwaited ? tie : null, [])));
+        WriteCheckpoint(last, isAwaited ? tie : null);
+    }
+
+    /// <summary>Only a record from before a change of the rules leaves such a receipt in another object.</summary>
+    private bool NamesRestored(ReadOnlyMemory<byte> checkpoint) => WPaxosWire.ReadHeader(checkpoint).Header.Receipts
+        .Any(receipt => receipt.Others.Any(other => _loss.Restores(other.Object)));
+
+    /// <summary>
+    /// The receipts stop naming the affected objects, which have no part in doubt, and whose logs may now end before
+    /// the named slots. The receipts themselves remain until <see cref="ReceiptCleanup"/> drops them, because another
+    /// object may need one for its part in doubt, or wait for the slot that drops it.
+    /// </summary>
+    private void WriteCheckpoint(Place place, Share? tie)
+    {
+        var receipts = _replay.Receipts.Of(place.Object).Select(receipt =>
+            new Receipt(receipt.Id, receipt.Slot, [.. receipt.Others.Where(other => !_loss.Restores(other.Object))]));
+        _writes.Add(WPaxosJournal.State(place, _states, new StateHeader(tie, [.. receipts])));
         _bytes += _writes[^1].Value.Length;
     }
 

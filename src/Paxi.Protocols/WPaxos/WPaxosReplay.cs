@@ -23,13 +23,16 @@ internal static class WPaxosReplay
             votes.ExecuteLogged(executed);
         }
 
-        foreach (var (place, proposal) in WPaxosJournal.ReadVotes(replay.Journal))
+        Proposal[] stored = [.. WPaxosJournal.ReadVotes(replay.Journal).Select(static vote => vote.Proposal)];
+        votes.Committed.UnionWith(SurvivingRecords.Find(
+            stored, StateOf, votes.Receipts.Objects.Values.SelectMany(static receipts => receipts.Items)));
+        foreach (var vote in stored)
         {
-            if (votes.TryExecute(proposal))
+            if (votes.TryExecute(vote, votes.Committed.Contains))
             {
                 replay.Undecided++;
             }
-            else if (place.Slot > votes.Objects.GetValueOrDefault(place.Object).Place.Slot)
+            else if (vote.Place.Slot > StateOf(vote.Place.Object).Slot)
             {
                 replay.Skipped++;
             }
@@ -41,5 +44,8 @@ internal static class WPaxosReplay
         }
 
         replay.Limitation = "Each key has its own log, so a transaction may be saved in part.";
+
+        (long Slot, Share? Tie) StateOf(ObjectKey key) =>
+            votes.Objects.TryGetValue(key, out var last) ? (last.Place.Slot, last.Tie) : default;
     }
 }

@@ -42,7 +42,12 @@ public sealed class AcceptLossSwarmTests : IDisposable
         var hasRules = seed % 3 > 0;
         var settings = (hasRules ? LossCluster.Rules : "grid.fz = 0\n")
             + $"snapshot.every-slots = {(seed % 4 < 2 ? 16 : 10_000)}\n" + (seed % 3 == 2 ? "read = leader" : "");
-        var options = new ClusterOptions { Seed = (ulong)seed, Network = new NetworkOptions { Loss = 0.01 } };
+        var options = new ClusterOptions
+        {
+            Seed = (ulong)seed,
+            Network = new NetworkOptions { Loss = 0.01 },
+            SupportedLevel = seed % 5 == 0 ? Levels.TwoPhase : Levels.OneRound,
+        };
         var zones = _zones = new LossCluster(settings, nodes: seed % 2 == 0 ? 3 : 1, options);
         var cluster = zones.Cluster;
         _random = cluster.World.Random.Fork("test");

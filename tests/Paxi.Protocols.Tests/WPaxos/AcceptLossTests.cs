@@ -181,10 +181,10 @@ public sealed class AcceptLossTests
     [InlineData(true, false, 0, "new", "old")]
     [InlineData(false, true, 0, "old", "old")]
     [Trait("Category", "swarm")]
-    public void An_unfinished_transaction_is_settled_by_what_survives(
+    public void An_unfinished_two_phase_commit_is_settled_by_what_survives(
         bool hasCommit, bool hasHold, int between, string primary, string held)
     {
-        using var zones = new LossCluster();
+        using var zones = new LossCluster(options: new ClusterOptions { SupportedLevel = Levels.TwoPhase });
         for (var number = 0; number < between; number++)
         {
             zones.ClientIn(3).SendOutsideHistory(new Set($"east/m{number}", default), static _ => { });
@@ -201,17 +201,7 @@ public sealed class AcceptLossTests
         zones.Do(3, Both("new"));
         zones.Advance(0.2);
 
-        // One survivor crashes once after each of its batches was submitted.
-        var seen = new HashSet<(byte Table, string Value)>();
-        zones.Prepares = (id, writes) =>
-        {
-            if (id == s_second && seen.Add((writes[^1].Table, Convert.ToHexString(writes[^1].Value.Span))))
-            {
-                zones.Cluster.World.ScheduleOnce(TimeSpan.FromTicks(1), zones.Cluster.Node(id).Restart);
-            }
-
-            return writes;
-        };
+        var seen = zones.RestartAfterEachBatch(s_second);
         zones.LoseAndRemove();
         zones.AssertSound();
 

@@ -131,6 +131,23 @@ internal sealed class LossCluster : IDisposable
 
     public void Lose() => Array.ForEach(Zone(3), id => Cluster.Node(id).Crash());
 
+    /// <summary>The replica crashes once after each batch with which it prepares its journal was submitted.</summary>
+    /// <returns>Gets the last write of each batch.</returns>
+    public HashSet<(byte Table, string Value)> RestartAfterEachBatch(ReplicaId replica)
+    {
+        var seen = new HashSet<(byte Table, string Value)>();
+        Prepares = (id, writes) =>
+        {
+            if (id == replica && seen.Add((writes[^1].Table, Convert.ToHexString(writes[^1].Value.Span))))
+            {
+                Cluster.World.ScheduleOnce(TimeSpan.FromTicks(1), Cluster.Node(id).Restart);
+            }
+
+            return writes;
+        };
+        return seen;
+    }
+
     /// <returns>Gets the answer when it comes.</returns>
     public List<object> Send(object request, ReplicaId? at = null)
     {

@@ -7,6 +7,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>
 /// Rebuilds objects from one journal, without a quorum, as after the loss of a zone. It restores their checkpoints, and
 /// executes the votes after them as if they were decided, because the last acknowledged writes are often only votes.
+/// The part of a transaction is executed only if its record is among the <see cref="SurvivingRecords"/>.
 /// </summary>
 /// <param name="onExecuted">Called when a slot has taken effect.</param>
 internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecuted = null)
@@ -22,7 +23,7 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
     /// <summary>The last slot of each object, and the transaction record that locks it, if any.</summary>
     public Dictionary<ObjectKey, (Place Place, Share? Tie)> Objects { get; } = [];
 
-    /// <summary>The two-phase commits whose commit record was found.</summary>
+    /// <summary>The two-phase commits whose commit record was found. The caller adds the surviving records.</summary>
     public HashSet<TransactionId> Committed { get; } = [];
 
     public void Restore(Place place, ReadOnlyMemory<byte> checkpoint)
@@ -44,7 +45,8 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
     }
 
     /// <summary>Returns false unless the vote is for the next slot of its object, and can follow the last.</summary>
-    public bool TryExecute(Proposal vote)
+    /// <param name="isCommitted">Whether a part takes effect. If it does not, its slot gets a no-op.</param>
+    public bool TryExecute(Proposal vote, Func<TransactionId, bool> isCommitted)
     {
         var (last, tie) = Objects.GetValueOrDefault(vote.Place.Object);
         if (vote.Place.Slot != last.Slot + 1 || !SlotExecutor.MayFollow(tie, vote.Share))
@@ -52,7 +54,9 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
             return false;
         }
 
-        Advance(vote.Place, Executor.Execute(vote, tie, results: null));
+        var isAbandoned = vote.Share is { Kind: ShareKind.Part } part && !isCommitted(part.Id);
+        var proposal = isAbandoned ? new Proposal(vote.Place, Batch.NoOp) : vote;
+        Advance(vote.Place, Executor.Execute(proposal, tie, results: null));
         return true;
     }
 
@@ -63,7 +67,8 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
     {
         if (Objects.GetValueOrDefault(key) is (var last, { Kind: ShareKind.Hold } hold) && isCommitted(hold.Id))
         {
-            TryExecute(new Proposal(last with { Slot = last.Slot + 1 }, Batch.NoOp, hold.Of(ShareKind.Release)));
+            var release = new Proposal(last with { Slot = last.Slot + 1 }, Batch.NoOp, hold.Of(ShareKind.Release));
+            TryExecute(release, isCommitted);
         }
     }
 

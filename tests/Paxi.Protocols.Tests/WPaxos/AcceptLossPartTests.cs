@@ -1,0 +1,232 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Journal;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Protocols.Tests.Planted;
+using Paxi.Protocols.WPaxos;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>What remains of a one-round transaction after the removal of a lost zone.</summary>
+[Trait("Category", "medium")]
+public sealed class AcceptLossPartTests : IDisposable
+{
+    private static readonly string[] s_keys = ["east/a", "east/k", "east/z"];
+
+    /// <summary>A ballot of the lost zone that the survivors cannot exceed by repeating phase 1 a few times.</summary>
+    private static readonly Ballot s_ballot =
+        Enumerable.Range(0, 1000).Aggregate(Ballot.Zero, static (last, _) => last.Next(new ReplicaId(3, 1)));
+
+    private readonly LossCluster _zones = new();
+
+    /// <summary>What the survivors have of one part.</summary>
+    public enum Found
+    {
+        Nothing,
+        Vote,
+        Receipt,
+        VoteAfterGap,
+
+        /// <summary>The vote, and a later one of the same ballot that states its slot as decided.</summary>
+        DecidedVote,
+
+        /// <summary>The later vote has a higher ballot, in which the slot may have got a no-op.</summary>
+        OvertakenVote,
+    }
+
+    public void Dispose() => _zones.Dispose();
+
+    [Theory]
+    [InlineData(Found.Vote, Found.Vote, Found.Vote, "new new new")]
+    [InlineData(Found.Vote, Found.OvertakenVote, Found.Vote, "new new new")]
+    [InlineData(Found.Receipt, Found.Vote, Found.Vote, "new new new")]
+    [InlineData(Found.Vote, Found.Vote, Found.Receipt, "new new new")]
+    [InlineData(Found.Vote, Found.Vote, Found.Nothing, "old old old")]
+    [InlineData(Found.Nothing, Found.Vote, Found.Vote, "old old old")]
+    [InlineData(Found.Vote, Found.Vote, Found.VoteAfterGap, "old old old")]
+    [InlineData(Found.Vote, Found.OvertakenVote, Found.Nothing, "old old old")]
+    [InlineData(Found.Nothing, Found.Vote, Found.Receipt, "old new new")]
+    [InlineData(Found.Vote, Found.Nothing, Found.DecidedVote, "new old new")]
+    public void A_part_takes_effect_only_if_its_record_is_decided_or_complete(
+        Found first, Found second, Found third, string expected)
+    {
+        LoseDuringTransaction(first, second, third);
+        Assert.Null(_zones.Remove());
+        AssertSettled(expected);
+    }
+
+    [Theory]
+    [InlineData(Found.Vote, Found.Vote, "new new new")]
+    [InlineData(Found.Receipt, Found.Vote, "new new new")]
+    [InlineData(Found.Vote, Found.Receipt, "new new new")]
+    [InlineData(Found.Nothing, Found.Vote, "old old old")]
+    [Trait("Category", "swarm")]
+    public void The_outcome_survives_a_crash_between_the_batches(Found first, Found last, string expected)
+    {
+        for (var number = 0; number < 1100; number++)
+        {
+            _zones.ClientIn(3).SendOutsideHistory(new Set($"east/m{number}", default), static _ => { });
+        }
+
+        LoseDuringTransaction(first, Found.Vote, last);
+        var batches = _zones.RestartAfterEachBatch(new ReplicaId(2, 1));
+        Assert.Null(_zones.Remove());
+
+        AssertSettled(expected);
+        Assert.Equal(2, batches.Count(static batch => batch.Table == LossJournal.Table));
+    }
+
+    // Only a record from before a change of the rules has both restored and other keys, so these tests store it.
+
+    [Theory]
+    [InlineData("account", "east/k")]
+    [InlineData("total", "east/k")]
+    [InlineData("east/a", "east/k")]
+    public void A_receipt_that_names_a_lost_log_is_dropped(string holder, string lost)
+    {
+        _zones.Lose();
+        Store(StateWithReceipt(PlaceOf(holder, 7), PlaceOf(lost, 7)));
+
+        Assert.Null(_zones.Remove());
+        AssertNoReceiptRemains();
+    }
+
+    [Theory]
+    [InlineData("account")]
+    [InlineData("total")]
+    public void Receipts_that_name_each_other_across_the_prefixes_are_dropped(string key)
+    {
+        _zones.Lose();
+        var (kept, restored) = (PlaceOf(key, 7), PlaceOf("east/k", 7));
+        Store(StateWithReceipt(kept, restored), StateWithReceipt(restored, kept));
+
+        Assert.Null(_zones.Remove());
+        AssertNoReceiptRemains();
+    }
+
+    [Theory]
+    [InlineData("account", true)]
+    [InlineData("total", true)]
+    [InlineData("account", false)]
+    [InlineData("total", false)]
+    public void A_part_in_doubt_in_another_prefix_is_resolved_by_what_survives(string key, bool hasReceipt)
+    {
+        _zones.Lose();
+        var (inDoubt, restored) = (PlaceOf(key, 1), PlaceOf("east/k", 7));
+        Place[] places = [.. new[] { inDoubt, restored }.OrderBy(static place => place.Object)];
+        var part = new Share(ShareKind.Part, new(1, 1), places, Batch.NoOp, []) { HasChanges = true };
+        var commands = inDoubt == part.Primary ? BatchWriter.Block(1, 1, [(1, default)]) : Batch.NoOp;
+        Store(VoteFor(new Proposal(inDoubt, commands, part)));
+        Store(hasReceipt ? [StateWithReceipt(restored, inDoubt)] : []);
+        var isProposedAgain = false;
+        _zones.Plant = (_, context) => context.Sending((_, message) =>
+        {
+            isProposedAgain |= message is Accepts accepts && accepts.Proposals.Any(one => one.Share?.Id == part.Id);
+            return message;
+        });
+
+        Assert.Null(_zones.Remove());
+        _zones.Put(1, key, "free");
+        Assert.Equal(hasReceipt, isProposedAgain);
+        AssertNoReceiptRemains();
+    }
+
+    private static Place PlaceOf(string key, long slot) => new(new ObjectKey(key), s_ballot, slot);
+
+    private static Transact WriteAll(string value) =>
+        new([.. s_keys.Select(key => new Set(key, LossCluster.Bytes(value)))]);
+
+    private static JournalWrite[] VoteFor(Proposal vote) =>
+        [WPaxosJournal.Promised(vote.Place.Object, vote.Place.Ballot), WPaxosJournal.Vote(vote)];
+
+    private static JournalWrite[] VotesOf(Proposal part, Found found)
+    {
+        var next = new Proposal(part.Place with { Slot = part.Place.Slot + 1 }, Batch.NoOp, null, part.Place.Slot);
+        var overtaking = next with { Place = next.Place with { Ballot = s_ballot } };
+        return found switch
+        {
+            Found.Vote or Found.VoteAfterGap => VoteFor(part),
+            Found.DecidedVote => [.. VoteFor(part), .. VoteFor(next)],
+            Found.OvertakenVote => [.. VoteFor(part), .. VoteFor(overtaking)],
+            _ => [],
+        };
+    }
+
+    private JournalWrite StateWithReceipt(Place place, Place other) => WPaxosJournal.State(
+        place, new ReplicatedObjects(new KeyValueStore(), WPaxosOptions.Create(_zones.Cluster.Settings).Sessions),
+        new StateHeader(Tie: null, [new Receipt(new(1, 1), place.Slot, [other])]));
+
+    /// <param name="found">One for each key.</param>
+    private void LoseDuringTransaction(params Found[] found)
+    {
+        Array.ForEach(s_keys, key => _zones.Put(3, key, "old"));
+        _zones.Advance(1);
+        var parts = new Dictionary<ObjectKey, Proposal>();
+        _zones.Leaks = (_, message) => message switch
+        {
+            Decided decided => decided with { Proposals = [.. decided.Proposals.Where(Leaks)] },
+            ObjectState => null,
+            _ => message,
+        };
+        foreach (var key in s_keys.Where((_, index) => found[index] == Found.VoteAfterGap))
+        {
+            _zones.Put(3, key, "lost");
+        }
+
+        _zones.Do(3, WriteAll("new"));
+        _zones.Advance(0.2);
+        _zones.Lose();
+
+        // The survivors write their executed logs before they restart.
+        _zones.Advance(5);
+        Store([.. parts.Values.SelectMany(part => VotesOf(part, FoundOf(part)))]);
+
+        Found FoundOf(Proposal part) => found[Array.FindIndex(s_keys, key => new ObjectKey(key) == part.Place.Object)];
+
+        bool Leaks(Proposal proposal)
+        {
+            if (proposal.Share?.Kind != ShareKind.Part)
+            {
+                return false;
+            }
+
+            parts[proposal.Place.Object] = proposal;
+            return FoundOf(proposal) == Found.Receipt;
+        }
+    }
+
+    /// <summary>Writes to the journal of one survivor, from which the removal must copy.</summary>
+    private void Store(params JournalWrite[] writes)
+    {
+        var node = _zones.Cluster.Node(LossCluster.Driver);
+        node.Crash();
+        Array.ForEach(writes, write => node.Disk.Store(write));
+        node.Start();
+        _zones.Advance(1);
+    }
+
+    private void AssertSettled(string expected)
+    {
+        AssertNoReceiptRemains();
+        Assert.Equal(expected, string.Join(' ', s_keys.Select(key => _zones.Read(2, key)!.Text)));
+        _zones.Do(1, WriteAll("later"));
+    }
+
+    private void AssertNoReceiptRemains()
+    {
+        _zones.AssertSound();
+        for (var left = 30; left > 0 && _zones.Cluster.Epochs.Newest.Voters.Any(HasReceipt); left--)
+        {
+            _zones.Advance(1);
+        }
+
+        Assert.DoesNotContain(_zones.Cluster.Epochs.Newest.Voters, HasReceipt);
+        _zones.AssertSound();
+
+        bool HasReceipt(ReplicaId id) =>
+            !_zones.Cluster.StatusOf(id)!.Roles.Any(static role => role.Values.Contains(new("receipts", "0")));
+    }
+}
