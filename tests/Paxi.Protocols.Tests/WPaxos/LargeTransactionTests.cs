@@ -178,6 +178,9 @@ public sealed class LargeTransactionTests
     private static (double Network, double Votes) Cost(int keys, int versions, int bytes)
     {
         using var cluster = Start();
+
+        // The replicas exchange their recent slots after the start, which would count towards the transaction.
+        cluster.World.Advance(TimeSpan.FromSeconds(2));
         var client = cluster.AddClient();
         for (var write = 0; write < keys * versions; write++)
         {
