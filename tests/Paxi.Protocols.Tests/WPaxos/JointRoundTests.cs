@@ -1,3 +1,4 @@
+using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
 using Xunit;
@@ -89,6 +90,23 @@ public sealed class JointRoundTests() : CoordinatorSpec(Levels.OneRound)
         Assert.Empty(Told<Executed>());
         Assert.Empty(Told<ExecuteDecided>());
         Assert.Equal(("0", "0"), (Status("waiting"), Status("owned")));
+    }
+
+    /// <summary>The cleanup would not state the part's slot as decided, which rule 3 requires.</summary>
+    [Fact]
+    public void No_cleanup_follows_a_part_that_is_being_proposed_again()
+    {
+        Place[] places = [new(Key("x"), Ballot(0, "1.1"), 1), new(Key("y"), Ballot(0, "1.1"), 1)];
+        var part = new Share(ShareKind.Part, new TransactionId(9, 1), places, Batch.NoOp, []) { HasChanges = true };
+        var write = new Proposal(places[1] with { Slot = 2 }, Block(5, 2, "y=1"), Decided: 1);
+        var due = new CleanupsDue([new CleanUp(Key("y"), [1])]);
+        Propose("y=2");
+        PromisedWith(new Proposal(places[1], Batch.NoOp, part), write);
+
+        Tell(due);
+        Assert.Equal(["y 1 Part, y 2", "y 3"], [Steps(), Steps()]);
+        Tell(due);
+        Assert.Equal("y 4 Cleanup", Steps());
     }
 
     /// <summary>1.2 refuses y without a higher ballot, as it does for a frozen key.</summary>

@@ -140,7 +140,9 @@ internal sealed class Ownership : OwnerState
     /// <summary>The learner repeats the request, so it is dropped if it would have to wait.</summary>
     public void CleanUp(CleanUp cleanup)
     {
-        if (cleanup.Object == Key && _recovery is null && HasRoom && !_lock.BlocksRequests)
+        // A part that phase 1 has found may still be open, and a slot after it must state it as decided (rule 3).
+        var isPartOpen = Slots.Decided < Slots.LastLockingSlot;
+        if (cleanup.Object == Key && _recovery is null && HasRoom && !_lock.BlocksRequests && !isPartOpen)
         {
             var share = new Share(ShareKind.Cleanup, default, [new Place(Key, default, 0)], Batch.NoOp, [])
             {
