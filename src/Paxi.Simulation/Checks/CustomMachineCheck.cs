@@ -68,6 +68,15 @@ internal sealed class CustomMachineCheck(IStateMachine reference, Func<IStateMac
         }
     }
 
+    /// <summary>Repeats the open reads after the reference has changed without a command.</summary>
+    public void RepeatReads()
+    {
+        foreach (var call in _open.Where(static call => call.IsRead))
+        {
+            call.Results.Add(Run(call.Body.Span));
+        }
+    }
+
     private void End(Call call, Reply reply, bool isAnswerChecked)
     {
         _open.Remove(call);

@@ -100,6 +100,7 @@ public sealed class SimulatedCluster : IDisposable
             {
                 (reference as IObjectStateMachine)?.OrderEachObject();
                 (Ledger.Reference as IObjectStateMachine)?.OrderEachObject();
+                CustomMachine.RepeatReads();
             };
             Ledger.ExecutedFirst += CustomMachine.Apply;
         }
