@@ -178,13 +178,16 @@ public sealed class LargeTransactionTests
     private static (double Network, double Votes) Cost(int keys, int versions, int bytes)
     {
         using var cluster = Start();
-
-        // The replicas exchange their recent slots after the start, which would count towards the transaction.
-        cluster.World.Advance(TimeSpan.FromSeconds(2));
         var client = cluster.AddClient();
         for (var write = 0; write < keys * versions; write++)
         {
             client.Execute(new Set($"k{write % keys:00}", Value(bytes)));
+        }
+
+        // The first heartbeat during writes starts a repair, which must not count towards the transaction.
+        while (cluster.World.Now < TimeSpan.FromMilliseconds(750))
+        {
+            client.Execute(new Set("other", Value(1)));
         }
 
         (double Network, double Votes) Sum()

@@ -5,7 +5,7 @@ using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>A transaction on owned keys takes one round trip, and leaves them free at once. Times are virtual.</summary>
+/// <summary>A transaction on owned keys takes one round trip, and then they are free. Times are virtual.</summary>
 [Trait("Category", "medium")]
 public sealed class TransactionLatencyTests
 {

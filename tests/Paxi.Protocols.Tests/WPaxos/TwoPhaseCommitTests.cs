@@ -58,7 +58,7 @@ public sealed class TwoPhaseCommitTests() : CoordinatorSpec(Levels.TwoPhase)
         Assert.Equal("0", Status("waiting"));
     }
 
-    /// <summary>Two of three votes decide the hold; the third, and one that comes twice, find nothing left to do.</summary>
+    /// <summary>Two of three votes decide the hold. The third vote and a duplicate change nothing.</summary>
     [Fact]
     public void A_commit_is_proposed_once_the_hold_has_its_quorum()
     {

@@ -17,7 +17,7 @@ namespace Paxi.Protocols.WPaxos;
 internal sealed class ReceiptCleanup(
     ReplicaContext context, WPaxosOptions options, LearnerTable table, Receipts receipts)
 {
-    /// <summary>The limit for one object's receipts, which must fit into a message. A single one may exceed it.</summary>
+    /// <summary>The limit for one object's receipts, which must fit a message. A single one may exceed it.</summary>
     private const int MaxObjectBytes = 1 << 20;
 
     /// <summary>A part checks this many of the oldest receipts, so that its cost does not grow with the list.</summary>

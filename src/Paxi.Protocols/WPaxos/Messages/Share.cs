@@ -113,7 +113,7 @@ internal sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Pla
     /// </summary>
     public bool Ties => Kind is ShareKind.Hold or ShareKind.Commit;
 
-    /// <summary>Whether its outcome depends on the logs of the other objects, so that those must not be erased.</summary>
+    /// <summary>Whether its outcome depends on the logs of the other objects, which must then not be erased.</summary>
     public bool NeedsOtherLogs => Ties || Kind == ShareKind.Part;
 
     /// <summary>

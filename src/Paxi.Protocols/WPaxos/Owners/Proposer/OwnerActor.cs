@@ -353,8 +353,8 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     }
 
     /// <summary>
-    /// A promise after the quorum matters if it is the previous owner's. It ends that replica's lease, and tells whether
-    /// its last part is decided.
+    /// A promise after the quorum matters if it is the previous owner's. It ends that replica's lease, and tells
+    /// whether its last part is decided.
     /// </summary>
     private void OnLatePromise(OwnerState.Elected elected, Promise promise)
     {
