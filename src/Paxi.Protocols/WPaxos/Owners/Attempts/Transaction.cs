@@ -105,19 +105,19 @@ internal sealed class Settlement : Transaction
 /// <summary>The step for which an attempt waits. Each way to commit or settle adds its own steps.</summary>
 internal abstract record TransactionStep
 {
-    /// <summary>Whether the attempt can no longer take effect if it fails in this step.</summary>
-    public virtual bool IsBeforeOutcome => false;
+    /// <summary>Whether the coordinator retries a client's transaction that fails in this step.</summary>
+    public virtual bool MayRetry => false;
 
     /// <summary>The owner actor of the next object must reserve it.</summary>
     internal sealed record Reserving : TransactionStep
     {
-        public override bool IsBeforeOutcome => true;
+        public override bool MayRetry => true;
     }
 
     /// <summary>The learner must report the dry run.</summary>
     internal sealed record Reading : TransactionStep
     {
-        public override bool IsBeforeOutcome => true;
+        public override bool MayRetry => true;
     }
 
     /// <summary>The attempt's last slots must be decided.</summary>

@@ -46,6 +46,9 @@ internal sealed class JointRounds(IAttemptHost host, OwnerPool owners)
     /// <summary>Every part must get a quorum.</summary>
     private sealed record Voting : TransactionStep
     {
+        /// <summary>If a recovery decides the record, the retry's dry run finds its outcome.</summary>
+        public override bool MayRetry => true;
+
         public Dictionary<ObjectKey, SlotDecided> Quorums { get; } = [];
     }
 }

@@ -27,8 +27,9 @@ namespace Paxi.Protocols.WPaxos;
 // drops transactions before they propose anything, and so keeps completing the others.
 //
 // There is one exception to rule 2. Another replica may settle an aborted attempt if it has found an unclaimed object
-// of it, or if W has not done so in time. That can abort a transaction at W, which then claims the lost object too. The
-// argument does not cover a replica that needs more than MaxClaims claims, or one whose link to W is cut.
+// of it, if it would have priority over W, or if W has not done so in time. That can abort a transaction at W, which
+// then claims the lost object too. The argument does not cover a replica that needs more than MaxClaims claims, or one
+// whose link to W is cut.
 //
 // A much faster replica may replace W. Its priority is higher, so that happens at most once for each replica. Claims
 // affect only where a transaction runs, and never what is decided.
@@ -112,6 +113,14 @@ internal sealed class ContendedObjects(RouterContext router)
         }
 
         return IsMuchShorter(OwnRoundTripTo(voters), _claimants[claimant].RoundTripTo(voters));
+    }
+
+    /// <summary>Whether that claimant would be chosen even if this replica claimed the object too.</summary>
+    public bool HasPriorityOverSelf(ReplicaId claimant, ObjectKey key)
+    {
+        var voters = router.VotersOf(key);
+        var own = TimeSpan.FromMilliseconds((uint)OwnRoundTripTo(voters).TotalMilliseconds);
+        return (_claimants[claimant].RoundTripTo(voters), claimant).CompareTo((own, router.Self)) < 0;
     }
 
     /// <summary>Claims the object, or renews the claim.</summary>

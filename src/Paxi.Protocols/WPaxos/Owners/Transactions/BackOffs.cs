@@ -10,6 +10,7 @@ namespace Paxi.Protocols.WPaxos;
 internal sealed class BackOffs(RouterContext router)
 {
     private const int MaxDoublings = 5;
+    private const int QuickRetries = 2;
 
     /// <summary>The round trips from asking a replica to settle a transaction until its last object is free.</summary>
     private const int RoundTrips = 6;
@@ -24,13 +25,20 @@ internal sealed class BackOffs(RouterContext router)
     public IEnumerable<Settlement> Settlements => _waiting.OfType<Settlement>();
 
     /// <summary>
-    /// The replica that took the objects needs them for several round trips. With a shorter backoff, two replicas would
-    /// steal them from each other forever.
+    /// A competitor needs the objects for several round trips, and two replicas that retried sooner would steal them
+    /// from each other forever. But the first retries wait only for the claims, which normally prevent that.
     /// </summary>
     public void Add(Transaction transaction)
     {
         _waiting.Add(transaction);
-        var competitorTime = RoundTrips * router.Neighbours.MaxRoundTrip;
+        var roundTrip = router.Neighbours.MaxRoundTrip;
+        if (transaction is { HasEnded: true, Failures: < QuickRetries })
+        {
+            EndAfter(transaction, (transaction.Failures + 1) * roundTrip);
+            return;
+        }
+
+        var competitorTime = RoundTrips * roundTrip;
         var longest = Neighbours.MaxBackOff(
             Math.Min(transaction.Failures + 1, MaxDoublings), router.Options.HeartbeatInterval, competitorTime);
         EndAfter(transaction, competitorTime

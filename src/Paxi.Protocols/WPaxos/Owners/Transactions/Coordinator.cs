@@ -51,6 +51,12 @@ internal sealed class Coordinator(
     /// <summary>The <see cref="Epoch.Level"/> of the two-phase commit. Parts need a higher one.</summary>
     private const int TwoPhaseLevel = 6;
 
+    /// <summary>A waiting group is delayed by the duration of a round divided by this number.</summary>
+    private const int GroupDelayDivisor = 8;
+
+    /// <summary>The resolution of timers.</summary>
+    private static readonly TimeSpan s_minGroupDelay = TimeSpan.FromMilliseconds(1);
+
     private readonly TransactionQueue _queue = new();
     private readonly TransactionRoutes _routing = new(router, owners, routes, moves);
     private readonly SortedDictionary<long, Transaction> _running = [];
@@ -134,6 +140,10 @@ internal sealed class Coordinator(
                     router.Contended.Record(claims);
                 }
 
+                return true;
+            case NextGroupDue due:
+                _queue.FreeKept(due.After);
+                FlushIfQueueHasChanged();
                 return true;
             case BackOffs.Retry retry:
                 OnRetry(retry.Transaction);
@@ -465,9 +475,25 @@ internal sealed class Coordinator(
         if (transaction is ClientTransaction { Requests: [{ Refusal: null }, ..] } group)
         {
             Answer(group, group.Places(after: 1)[0]);
+            DelayNextGroup(group);
         }
 
         End(transaction);
+    }
+
+    /// <summary>
+    /// A nearby client that has just been answered often sends its next transaction at once. That would narrowly miss
+    /// the next group, and take two rounds. So a group that is already waiting begins a fraction of a round later.
+    /// </summary>
+    private void DelayNextGroup(ClientTransaction group)
+    {
+        var delay = router.VotersOf(group.Objects[0]).WriteRoundTrip / GroupDelayDivisor;
+        if (delay >= s_minGroupDelay && Array.Exists(group.Requests, one => one.Request.Asked.Zone == router.Self.Zone)
+            && _queue.TryKeepOccupied(group))
+        {
+            var due = new NextGroupDue(group);
+            router.Timers.StartSingleTimer(due, due, delay.Value);
+        }
     }
 
     // Settling a transaction that was left unfinished.
@@ -484,10 +510,7 @@ internal sealed class Coordinator(
         }
     }
 
-    /// <summary>
-    /// Begins to settle a transaction. Two replicas that did so at once would steal its objects from each other, so the
-    /// claimant of the objects tries first, or else the replica that began the transaction, or its substitute.
-    /// </summary>
+    /// <summary>Begins to settle a transaction, unless another replica should try first.</summary>
     /// <param name="found">The object that was found blocked.</param>
     /// <param name="tie">Its part in doubt, or the hold or commit in its last slot.</param>
     private void Settle(ObjectKey found, Share tie, int failures)
@@ -500,14 +523,9 @@ internal sealed class Coordinator(
 
         var mayReserve = _routing.MayReserve(tie.Objects());
         var settlement = new Settlement(++_lastNumber, found, tie, mayReserve ? failures : 0);
-        var claimant = _routing.ClaimantOf(settlement.Objects, router.Self);
-        var resolver = claimant ?? routes.Resolver(tie.Primary.Object, tie.Primary.Ballot);
-
-        // A claimant gets more time, because its settlement waits in a queue. It may not know of the tied object.
-        var (attempts, key) = claimant is null ? (1, tie.Primary.Object) : (MaxAttempts, found);
-        if (failures < attempts && resolver != router.Self)
+        if (_routing.FindSettler(settlement, failures) is var (settler, key))
         {
-            router.Replica.Links.Send(resolver, new Handover(router.Self, key, owners.Table[key].Ballot));
+            router.Replica.Links.Send(settler, new Handover(router.Self, key, owners.Table[key].Ballot));
             _backOffs.Add(settlement);
         }
         else if (mayReserve)
@@ -657,9 +675,8 @@ internal sealed class Coordinator(
         transaction.Deadline = router.Now + (ProgressTimeouts * router.Options.ElectionTimeout);
 
     /// <summary>
-    /// A request is retried a few times, unless its commit may still be decided; after that, its client retries. A
-    /// settlement is never given up, because the objects would report their ties immediately, and it would restart
-    /// without a backoff.
+    /// A request is retried a few times; after that, its client retries. A settlement is never given up, because the
+    /// objects would report that they are blocked immediately, and it would restart without a backoff.
     /// </summary>
     public void Fail(Transaction transaction)
     {
@@ -672,7 +689,7 @@ internal sealed class Coordinator(
         }
 
         var hasRoom = _backOffs.Count < MaxTransactions;
-        var mayRetry = client.Requests.ToLookup(one => hasRoom && client.Step.IsBeforeOutcome
+        var mayRetry = client.Requests.ToLookup(one => hasRoom && client.Step.MayRetry
             && one.Failures + 1 < MaxAttempts && router.Now - one.Since < router.Options.MaxWait);
         foreach (var dropped in mayRetry[false])
         {
@@ -710,4 +727,6 @@ internal sealed class Coordinator(
             router.Tell(WPaxosRoles.Learner, new TieQuery(settlement.Found, 0));
         }
     }
+
+    private sealed record NextGroupDue(ClientTransaction After) : INoSerializationVerificationNeeded;
 }

@@ -22,6 +22,9 @@ internal sealed class TransactionQueue
 
     /// <summary>How many waiting transactions need each object.</summary>
     private readonly Dictionary<ObjectKey, int> _wanted = [];
+    /// <summary>The groups that have ended, and whose objects no new group may use yet.</summary>
+    private readonly HashSet<Transaction> _kept = [];
+
     private List<TransactionRequest> _waiting = [];
 
     public int Count => _waiting.Count;
@@ -66,11 +69,20 @@ internal sealed class TransactionQueue
 
     public void Free(ObjectKey key, Transaction user)
     {
-        if (UserOf(key) == user)
+        if (UserOf(key) == user && !_kept.Contains(user))
         {
             _users.Remove(key);
             HasChanged |= IsWanted(key);
         }
+    }
+
+    /// <summary>If a transaction waits for any of the group's objects, keeps them until <see cref="FreeKept"/>.</summary>
+    public bool TryKeepOccupied(ClientTransaction group) => Array.Exists(group.Objects, IsWanted) && _kept.Add(group);
+
+    public void FreeKept(ClientTransaction group)
+    {
+        _kept.Remove(group);
+        Array.ForEach(group.Objects, key => Free(key, group));
     }
 
     /// <summary>Removes the groups that can begin. They have no objects in common.</summary>

@@ -10,6 +10,9 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, Routes routes, TransactionMoves moves)
 {
+    /// <summary>How often a settlement is left to a claimant, at which it may wait in a queue.</summary>
+    private const int MaxClaimantAttempts = 6;
+
     /// <summary>
     /// The error message for objects under different placement rules; null if they have the same rule.
     /// </summary>
@@ -120,6 +123,30 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
         var coordinator = ClaimantOf(waiting.Objects, waiting.Request.Asked)
             ?? (hasReserved ? null : moves.TargetFor(waiting.Objects[0], waiting.Request));
         return coordinator == router.Self ? null : coordinator;
+    }
+
+    /// <summary>
+    /// The other replica that should settle a transaction, and the object to hand to it; null to settle it here. Two
+    /// replicas that did so at once would steal its objects from each other.
+    /// </summary>
+    /// <param name="failures">How often it has failed here, or was left to another replica.</param>
+    public (ReplicaId Settler, ObjectKey Object)? FindSettler(Settlement settlement, int failures)
+    {
+        var claimant = ClaimantOf(settlement.Objects, router.Self);
+        if (claimant is { } other && other != router.Self && failures < MaxClaimantAttempts)
+        {
+            // A recovery is short, so handing it to a slower replica would only make that one hand it back.
+            return settlement.IsOfParts && !router.Contended.HasPriorityOverSelf(other, settlement.Found)
+                ? null
+                : (other, settlement.Found);
+        }
+
+        // The replica that began a two-phase commit may still be running it. One that has lost a part's object is not.
+        var (primary, ballot, _) = settlement.Share.Primary;
+        var isLeftToCoordinator = claimant is null && failures == 0 && !settlement.IsOfParts;
+        return isLeftToCoordinator && routes.Resolver(primary, ballot) is var resolver && resolver != router.Self
+            ? (resolver, primary)
+            : null;
     }
 
     private bool TryForwardToOwner(ObjectKey[] objects, OwnedRequest request)

@@ -193,7 +193,7 @@ internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, Ow
     /// <param name="Commands">The batch of that proposal.</param>
     private sealed record PlacingHolds(Share Commit, Batch Commands) : TransactionStep
     {
-        public override bool IsBeforeOutcome => true;
+        public override bool MayRetry => true;
     }
 
     /// <summary>The commit must be decided.</summary>
