@@ -293,19 +293,19 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     }
 
     /// <summary>
-    /// Returns to a local replica that has committed a write, and has answered a ping since the session left. It was
-    /// only slow, and new commands in another zone would move their keys there.
+    /// Returns to a local replica that has committed a write, if it has sent the reply itself or has answered a ping
+    /// since the session left. It was only slow, and new commands in another zone would move their keys there.
     /// </summary>
-    /// <param name="owner">The owner of the write's ballot. Another replica may have relayed its reply.</param>
-    public void OnCommitted(ReplicaId owner)
+    public void OnCommitted(ClientReplies reply)
     {
         if (!HasNoLeader || !UsesOtherZone)
         {
             return;
         }
 
+        var owner = reply.Ballot.Owner;
         var replica = settings.Replicas.IndexOf(owner);
-        if (replica >= 0 && IsPreferred(replica) && home.AnsweredAt(replica) > _leftAt)
+        if (replica >= 0 && IsPreferred(replica) && (reply.Leader == owner || home.AnsweredAt(replica) > _leftAt))
         {
             (Target, RetryTarget, _probeRequest) = (replica, replica, None);
         }

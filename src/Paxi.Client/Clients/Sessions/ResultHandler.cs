@@ -134,7 +134,7 @@ internal sealed class ResultHandler(
         if (status == CommandStatus.Done && !command.IsRead)
         {
             session.OnAccepted(now);
-            sender.Replicas.OnCommitted(from.Ballot.Owner);
+            sender.Replicas.OnCommitted(from);
         }
 
         if (StoreRequest.IsNeededBy(command.Command))
