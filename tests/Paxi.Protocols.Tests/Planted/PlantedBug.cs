@@ -90,7 +90,12 @@ internal sealed record PlantedBug(string Name, string What, string Origin)
     }
 
     /// <summary>What is special about its runs; equal for equal runs.</summary>
-    public string ShowRuns() => $"{(Protocol is PaxosProtocol ? "" : $"--algorithm {Protocol.Name} ")}{Runs.Show(Options)}{(ReadsByLease ? "; mostly leader reads" : "")}{(ChangesMembers ? "; the members change" : "")}{(Plans is { } plans ? $"; {plans.What}" : "")}";
+    public string ShowRuns() =>
+        $"{(Protocol is PaxosProtocol ? "" : $"--algorithm {Protocol.Name} ")}{Runs.Show(Options)}"
+        + (ReadsByLease ? "; mostly leader reads" : "")
+        + (ChangesMembers ? "; the members change" : "")
+        + (Plans is { } plans ? $"; {plans.What}" : "")
+        + (Options.Level is { } level ? FormattableString.Invariant($"; feature level {level}") : "");
 
     public override string ToString() => Name;
 }

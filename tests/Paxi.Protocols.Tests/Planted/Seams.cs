@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
@@ -9,6 +10,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
+using Paxi.TestKit.World;
 
 namespace Paxi.Protocols.Tests.Planted;
 
@@ -17,6 +19,13 @@ internal static class Seams
 {
     /// <summary>The role runs with a changed context.</summary>
     public static Plant Hands(Func<ReplicaContext, ReplicaContext> change) => (right, context) => right.Props(change(context));
+
+    /// <summary>
+    /// Changes the messages that any actor of the replica receives, including those between a role and its children.
+    /// </summary>
+    /// <param name="create">Is called at each start of the role, so that the change can have a state.</param>
+    public static Plant Intercepts(Func<Func<object, object>> create) =>
+        (right, context) => Props.Create(() => new Interceptor(right, context, create));
 
     /// <summary>Other settings, in HOCON of the section <c>paxi</c>.</summary>
     public static ReplicaContext WithSettings(this ReplicaContext context, string settings) =>
@@ -30,6 +39,18 @@ internal static class Seams
     /// <summary>Messages on their way out are changed, or dropped where it gives null. The receiver is null for everyone else.</summary>
     public static ReplicaContext Sending(this ReplicaContext context, Func<ReplicaId?, IWireMessage, IWireMessage?> change) =>
         context with { Links = new ChangedLinks(context.Links, change) };
+
+    private sealed class Interceptor(RoleDefinition right, ReplicaContext context, Func<Func<object, object>> create)
+        : Interposer(right, context)
+    {
+        protected override void PreStart()
+        {
+            var change = create();
+            SimulatedSystem.Of(Context.System).Intercept =
+                (_, envelope) => new Akka.Actor.Envelope(change(envelope.Message), envelope.Sender);
+            base.PreStart();
+        }
+    }
 
     private sealed class ChangedLinks(ILinks right, Func<ReplicaId?, IWireMessage, IWireMessage?> change) : ILinks
     {

@@ -6,13 +6,14 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Tests.WPaxos;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 
 namespace Paxi.Protocols.Tests.Planted;
 
-/// <summary>What is wrong with the refusals, the brief holds and the recovery of WPaxos's transactions.</summary>
+/// <summary>What is wrong with the refusals, the two-phase commit and the claims of WPaxos's transactions.</summary>
 internal static class TransactionBugs
 {
     /// <summary>No bug: the learner finds the objects too large for one attempt of four, as if they grew and shrank between the copies of a command.</summary>
@@ -27,12 +28,16 @@ internal static class TransactionBugs
         },
         OfThree("home freed before all are released", "who settles a committed transaction releases its first held object only",
             "a coordinator that forgets a transaction before all have its outcome (Mohan, Lindsay and Obermarck, Transaction Management in R*, 1986)",
-            static (right, context) => Props.Create(() => new ShortSighted(right, context))),
+            static (right, context) => Props.Create(() => new ShortSighted(right, context))) with
+        {
+            Options = Runs.Busy with { Level = Levels.TwoPhase },
+        },
         OfThree("recovered votes that know too much", "every vote that phase 1 finds is taken to know that the slot before it is decided",
             "the simplest way to recover transactions together",
             Seams.Hands(static context => context.Sending(static (_, message) => KnowAll(message))), WPaxosRoles.Acceptor) with
         {
             Checks = [RolesFail, .. LostCommand],
+            Options = Runs.Busy with { Level = Levels.TwoPhase },
             Seeds = 2_000,
         },
         OfThree("claims that nobody hears", "each transaction steals a shared key, and so aborts its competitor",

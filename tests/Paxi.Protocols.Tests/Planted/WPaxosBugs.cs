@@ -7,6 +7,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Tests.WPaxos;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
@@ -55,6 +56,7 @@ internal static class WPaxosBugs
             "a two-phase commit whose second phase is lost for one participant (Gray and Lamport, Consensus on Transaction Commit, 2006, section 3)") with
         {
             Checks = [Acknowledged, Monotonic, Linearizability, ExactlyOnce, StatesEqual],
+            Options = Runs.Nine with { ZoneSizes = [3, 3, 3], Level = Levels.TwoPhase },
             Seeds = 300,
             Plans = ManyTransactions,
             Plants = Learner((right, context) => Props.Create(() => new HalfHearted(right, context))),

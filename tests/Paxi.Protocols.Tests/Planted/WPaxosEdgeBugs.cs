@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.Tests.WPaxos;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
@@ -68,6 +69,7 @@ internal static class WPaxosEdgeBugs
             "a field that one of several messages leaves out") with
         {
             Checks = [Agreement, Quorum],
+            Options = Runs.Three with { Level = Levels.TwoPhase },
             Plans = ManyTransactions,
             Plants = Acceptor(Seams.Hands(static context => context.Sending(static (_, message) => message is Promise promise
                 ? promise with { Votes = [.. promise.Votes.Select(static vote => vote.Share?.Kind == ShareKind.Hold ? vote with { Share = null } : vote)] }
@@ -76,7 +78,7 @@ internal static class WPaxosEdgeBugs
         OfThree("commit lost before its releases", "an acceptor that starts does not find a commit that is its last vote for the object",
             "presumed abort, where the commit record is not forced (Mohan, Lindsay and Obermarck, Transaction Management in R*, 1986)") with
         {
-            Options = Runs.One,
+            Options = Runs.One with { Level = Levels.TwoPhase },
             Plans = ManyTransactions,
             Plants = Acceptor(Seams.Hands(WithoutLastCommits)),
         },
@@ -89,6 +91,7 @@ internal static class WPaxosEdgeBugs
             $"{Released}, where two that settled took the objects from each other for ever") with
         {
             Checks = [Liveness],
+            Options = Runs.Three with { Level = Levels.TwoPhase },
             Plans = ManyTransactions,
             Plants = Learner((right, context) => Props.Create(() => new Unsettling(right, context))),
         },

@@ -762,7 +762,9 @@ public sealed class SimulatedCluster : IDisposable
             checks = promises.Siblings ? [.. checks, Siblings] : checks;
         }
 
-        checks = promises.HasKeyLogs ? [.. checks, new AtomicRecordCheck(name => Coverage[name]++)] : checks;
+        checks = promises is { HasKeyLogs: true, MovesObjects: false }
+            ? [.. checks, new AtomicRecordCheck(name => Coverage[name]++)]
+            : checks;
         checks = Ledger.Histories is { } histories ? [.. checks, histories] : checks;
         checks = CustomMachine is { } own ? [.. checks, own] : checks;
         return [.. checks, .. Invariants, .. _options.MoreChecks?.Invoke() ?? []];

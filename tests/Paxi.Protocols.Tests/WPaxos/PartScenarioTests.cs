@@ -1,0 +1,223 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos;
+using Paxi.TestKit.Simulation;
+using Xunit;
+using static Paxi.Protocols.Tests.WPaxos.PartCluster;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>The recovery of interrupted transactions, and the cleanup of receipts. 1.1 is the coordinator.</summary>
+[Trait("Category", "medium")]
+public sealed class PartScenarioTests
+{
+    private const string Repeated = "recoveries that repeated a joint round";
+    private const string Aborted = "recoveries that aborted a record";
+
+    [Theory]
+    [InlineData("a b c", "2 2 2", Repeated)]
+    [InlineData("a b", "1 1 1", Aborted)]
+    [InlineData("b c", "1 1 1", Aborted)]
+    [InlineData("a", "1 1 1", Aborted)]
+    [InlineData("c", "1 1 1", Aborted)]
+    [InlineData("", "1 1 1", Aborted)]
+    public void A_crashed_coordinators_transaction_commits_only_if_all_parts_have_votes(
+        string voted, string values, string outcome)
+    {
+        using var cluster = new PartCluster(new ClusterOptions());
+        CrashAfterVotes(cluster, voted);
+
+        // The coordinator has voted for every part, and returns with those votes.
+        Assert.Equal(values, cluster.Read("1.2", "c b a"));
+        cluster.Do("1.3", SetAll("a b c", "3"));
+        cluster.Simulated.Start();
+        Assert.Equal("3 3 3", cluster.Read("1.1", "a b c"));
+        Assert.Equal(1, cluster.Simulated.Coverage[outcome]);
+        AssertConverges(cluster);
+    }
+
+    [Theory]
+    [InlineData("a b c", "2 2 2")]
+    [InlineData("b c", "1 1 1")]
+    public void Parts_in_doubt_are_resolved_without_any_request(string voted, string values)
+    {
+        using var cluster = new PartCluster(new ClusterOptions());
+        CrashAfterVotes(cluster, voted);
+        cluster.Until(() => cluster.Simulated.Ledger.PositionsOf(new ReplicaId(1, 3))
+            .Count(static position => position.Value > 1) == 3 && cluster.HasReceipts(0));
+
+        Assert.Equal(values, cluster.Read("1.3", "a b c"));
+    }
+
+    [Theory]
+    [InlineData("a b c", "2 2 2")]
+    [InlineData("a c", "1 1 1")]
+    public void Competing_recoveries_finish_with_one_outcome(string voted, string values)
+    {
+        for (var seed = 1UL; seed <= 4; seed++)
+        {
+            using var cluster = new PartCluster(new ClusterOptions { Seed = seed, ShufflesReadyWork = true });
+            CrashAfterVotes(cluster, voted);
+
+            // Neither replica can leave the recovery to the other.
+            cluster.IsLost = static message => message.Topic == Topic.Handover;
+            cluster.Steal("1.2", "a");
+            cluster.Steal("1.3", "c");
+            cluster.Steal("1.3", "a");
+            var reads = new[] { cluster.Begin("1.2", new Get("a")), cluster.Begin("1.3", new Get("c")) };
+            cluster.Until(() => reads.All(static replies => replies.Count > 0));
+
+            Assert.All(reads, replies => Assert.Equal(values[..1], replies[0].Text));
+            Assert.Equal(values, cluster.Read("1.2", "a b c"));
+        }
+    }
+
+    [Theory]
+    [InlineData("a b c")]
+    [InlineData("b")]
+    [InlineData("")]
+    public void A_joint_round_continues_in_the_next_epoch(string voted)
+    {
+        using var cluster = new PartCluster(new ClusterOptions());
+        var replies = BeginWithoutAnswers(cluster, "a b c", voted);
+        var epoch = cluster.Simulated.Epochs.Newest.Number;
+        cluster.Simulated.World.Adopt();
+        cluster.Simulated.Tell(new ReplicaId(1, 2), new RaiseFloors(9000, 9000), static _ => { });
+        cluster.Until(() => cluster.Simulated.Epochs.EpochOf(new ReplicaId(1, 1)) > epoch);
+
+        AssertCommitsWithoutPhase1(cluster, "a b c", replies);
+        AssertConverges(cluster);
+    }
+
+    [Fact]
+    public void A_joint_round_continues_after_a_change_of_members()
+    {
+        using var cluster = new PartCluster(new ClusterOptions { Nodes = 4 });
+        var replies = BeginWithoutAnswers(cluster, "a b c", voted: "a c");
+        var answers = cluster.Simulated.ChangeMembers(new ReplicaId(1, 2), [], [new ReplicaId(1, 4)]);
+        cluster.Until(() => cluster.Simulated.Epochs.EpochOf(new ReplicaId(1, 1)) > 1);
+        cluster.Heal();
+        cluster.Until(() => answers.Count > 0 && replies.Count > 0);
+
+        Assert.Equal((null, Outcome.Done), (answers[0].Error, replies[0].Outcome));
+        Assert.Equal("2 2 2", cluster.Read("1.3", "a b c"));
+    }
+
+    /// <summary>Phase 1 of these keys needs zone 3. The sweep of another key begins the next epoch.</summary>
+    [Theory]
+    [InlineData("t/a t/b t/c")]
+    [InlineData("t/b")]
+    public void A_joint_round_continues_in_the_next_epoch_while_phase_1_has_no_quorum(string voted)
+    {
+        const string Keys = "t/a t/b t/c";
+        using var cluster = new PartCluster(new ClusterOptions
+        {
+            ZoneSizes = [3, 1, 1],
+            IsNew = true,
+            Settings = $$"""{{EagerSweeps}}, grid.fz = 1, placement = [{ prefix = "t/", fz = 0 }]""",
+        });
+        cluster.Do("1.1", SetAll(Keys, "0"));
+        cluster.Do("2.1", new Set("gone", "1"));
+        cluster.Simulated.CrashZone(3);
+        cluster.Pass(2);
+        cluster.Do("2.1", new Delete("gone"));
+        var replies = BeginWithoutAnswers(cluster, Keys, voted);
+        Assert.Empty(cluster.Erased);
+        cluster.Until(() => cluster.Erased.Count > 0);
+        cluster.Pass(0.1);
+
+        AssertCommitsWithoutPhase1(cluster, Keys, replies);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Idle_keys_lose_their_receipts_and_deleted_keys_are_then_swept(bool ownerCrashes)
+    {
+        using var cluster = new PartCluster(new ClusterOptions { IsNew = true, Settings = EagerSweeps });
+        cluster.Do("1.1", SetAll("a b c d", "1"));
+        cluster.Do("1.1", new Transact([new Delete("a"), new Set("b", "2"), new Delete("c")]));
+        Assert.True(cluster.HasReceipts(4));
+        if (ownerCrashes)
+        {
+            cluster.Simulated.Node("1.1").Crash();
+        }
+
+        cluster.Until(() => cluster.Erased.Count == 2);
+        cluster.Until(() => cluster.HasReceipts(0));
+        Assert.Equal(["a", "c"], cluster.Erased.Order());
+
+        cluster.Simulated.Start();
+        AssertConverges(cluster);
+        Assert.True(cluster.HasReceipts(0));
+    }
+
+    [Fact]
+    public void A_hot_key_with_cold_partners_keeps_committing_within_its_receipt_limit()
+    {
+        const int Limit = 1 << 20, Partners = 60, NameBytes = 1000;
+        using var cluster = new PartCluster(new ClusterOptions());
+        var (hot, receipts, lastSlot, mostBytes) = (new ObjectKey("a"), new Receipts(), 0L, 0L);
+        cluster.OnSend = message =>
+        {
+            // Without faults, every proposal is decided.
+            var proposals = (message as Accepts)?.Proposals ?? [];
+            foreach (var proposal in proposals.Where(one => one.Place.Object == hot && one.Place.Slot > lastSlot))
+            {
+                lastSlot = proposal.Place.Slot;
+                receipts.Apply(proposal.Place, proposal.Share!);
+                mostBytes = Math.Max(mostBytes, receipts.Of(hot).Sum(static receipt => receipt.Size));
+            }
+        };
+
+        // The transactions follow each other at once, so no partner becomes idle before the limit is reached.
+        var client = cluster.Simulated.ClientAt("1.1");
+        for (var number = 0; number < 40; number++)
+        {
+            var partners = Enumerable.Range(0, Partners).Select(index => $"k{number}/{index}".PadRight(NameBytes, '-'));
+            var reply = client.Execute(SetAll(string.Join(' ', partners.Append("a")), $"{number}"));
+            Assert.True(reply.Outcome == Outcome.Done, reply.Error);
+        }
+
+        Assert.InRange(mostBytes, Limit - (2 * Partners * NameBytes), Limit);
+    }
+
+    /// <summary>Proposes the value 2 for keys that have the value 1. No vote reaches the coordinator.</summary>
+    /// <param name="voted">The keys whose parts reach the other replicas.</param>
+    /// <param name="seconds">The time for which the client repeats the transaction.</param>
+    private static List<Reply> BeginWithoutAnswers(PartCluster cluster, string keys, string voted, double seconds = 30)
+    {
+        cluster.Do("1.1", SetAll(keys, "1"));
+        cluster.IsLost = message => message is { Topic: Topic.Votes, To: "1.1" }
+            || (message is { Topic: Topic.Proposal, From: "1.1", To: not "1.1" } && !voted.Contains(message.Key));
+        return cluster.Begin("1.1", SetAll(keys, "2") with { Timeout = TimeSpan.FromSeconds(seconds) });
+    }
+
+    private static void CrashAfterVotes(PartCluster cluster, string voted)
+    {
+        BeginWithoutAnswers(cluster, "a b c", voted, seconds: 0.05);
+        cluster.Simulated.Node("1.1").Crash();
+        cluster.Heal();
+    }
+
+    private static void AssertCommitsWithoutPhase1(PartCluster cluster, string keys, List<Reply> replies)
+    {
+        var elections = cluster.Simulated.Coverage.Elections;
+        Assert.Empty(replies);
+        cluster.Heal();
+        cluster.Until(() => replies.Count > 0);
+
+        Assert.Equal(Outcome.Done, replies[0].Outcome);
+        Assert.Equal("2 2 2", cluster.Read("1.1", keys));
+        cluster.Do("1.1", SetAll(keys, "3"));
+        Assert.Equal(elections, cluster.Simulated.Coverage.Elections);
+    }
+
+    private static void AssertConverges(PartCluster cluster)
+    {
+        cluster.Until(cluster.Simulated.HasConverged);
+        cluster.Simulated.CheckConverged();
+    }
+}
