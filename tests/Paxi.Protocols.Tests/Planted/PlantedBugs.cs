@@ -11,6 +11,7 @@ internal static class PlantedBugs
         .. WPaxosEdgeBugs.All, .. EpochBugs.All,
         .. AbdBugs.All, .. ChainBugs.All, .. EPaxosBugs.All, .. HPaxosBugs.All, .. SDPaxosBugs.All,
         .. ZoneBugs.All, .. DynamoBugs.All, .. BlockchainBugs.All, .. TransactionBugs.All, .. GroupBugs.All,
+        .. PartBugs.All,
         .. DivergenceBugs.All,
         .. ScanBugs.All,
         .. OwnerLeaseBugs.All,
