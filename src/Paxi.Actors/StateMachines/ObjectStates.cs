@@ -90,10 +90,10 @@ public abstract class ObjectStates
     public abstract void WriteObject(ObjectKey key, IBufferWriter<byte> state);
 
     /// <summary>
-    /// Reduces a state that <see cref="WriteObject"/> wrote to what counts towards the size of a transaction, which
+    /// The bytes of a state that <see cref="WriteObject"/> wrote that count towards the size of a transaction, which
     /// excludes old versions and sessions.
     /// </summary>
-    internal virtual ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state) => state;
+    internal virtual int CountValueBytes(ReadOnlyMemory<byte> state) => state.Length;
 
     /// <summary>Replaces the object's state and sessions by what <see cref="WriteObject"/> wrote.</summary>
     /// <exception cref="Wire.WireFormatException">

@@ -168,27 +168,23 @@ internal sealed class ReplicatedObjects : ObjectStates
         state.Write(_writer.WrittenSpan);
     }
 
-    internal override ReadOnlyMemory<byte> ToTransactionInput(ReadOnlyMemory<byte> state)
+    internal override int CountValueBytes(ReadOnlyMemory<byte> state)
     {
-        var (content, version) = ObjectStateCodec.Verify(state);
+        var (content, _) = ObjectStateCodec.Verify(state);
         var reader = new WireReader(content);
         _ = ObjectSessions.Read(ref reader, _sessions.MaxSessions);
-        _writer.Clear();
-        new ObjectSessions(_sessions.MaxSessions).Write(_writer.Buffer);
-
         var machineBytes = reader.Raw(reader.Remaining);
         var versions = VersionsIn(machineBytes);
-        _writer.Raw(machineBytes.Span[..^versions.Length]);
-        if (!versions.IsEmpty)
+        if (versions.IsEmpty)
         {
-            // The count is followed by the values, the newest first.
-            reader = new WireReader(versions);
-            _writer.VarUInt(Math.Min(reader.VarUInt(), 1));
-            _writer.Bytes(reader.Bytes().Span);
+            return machineBytes.Length;
         }
 
-        ObjectStateCodec.WriteTrailer(_writer, version);
-        return _writer.ToArray();
+        // The count is followed by the values, the newest first. What remains after that one is the old versions.
+        reader = new WireReader(versions);
+        _ = reader.VarUInt();
+        _ = reader.Bytes();
+        return machineBytes.Length - reader.Remaining;
     }
 
     public override void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state)

@@ -69,7 +69,7 @@ internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, S
                 var state = executor.StateOf(key);
                 _before.TryAdd(key, state);
                 CopiedBytes += state.Length;
-                maxValueBytes -= states.ToTransactionInput(state).Length;
+                maxValueBytes -= states.CountValueBytes(state);
                 if (maxValueBytes < 0)
                 {
                     return false;
