@@ -2,6 +2,8 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Gateway;
+using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Planted;
@@ -69,6 +71,11 @@ public sealed class AbsentVoterTests : SweepScenario
         Heal();
         Until(() => Cluster.Coverage["keys swept"] == names.Length + 1);
         Assert.InRange(Sweeps, 5, 7);
+
+        // While it copies the lists, the voter still has the key, and may forward its expiry. Like any delayed command,
+        // that would leave a deleted key for the next sweep.
+        Cluster.Network.Loses = static sent =>
+            sent is Envelope { Epoch: 1 } envelope && envelope.Messages.OfType<ForwardBatch>().Any();
         Return("3.1");
         Assert.Equal(1, Figure("3.1", WPaxosRoles.Acceptor, "objects"));
         Until(() => StatusOf("3.1").Find(WPaxosRoles.Learner, "caught-up") == "yes");
