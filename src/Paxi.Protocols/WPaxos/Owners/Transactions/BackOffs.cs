@@ -32,7 +32,9 @@ internal sealed class BackOffs(RouterContext router)
     {
         _waiting.Add(transaction);
         var roundTrip = router.Neighbours.MaxRoundTrip;
-        if (transaction is { HasEnded: true, Failures: < QuickRetries })
+
+        // Before a round trip is measured, a quick retry would not wait at all.
+        if (roundTrip > TimeSpan.Zero && transaction is { HasEnded: true, Failures: < QuickRetries })
         {
             EndAfter(transaction, (transaction.Failures + 1) * roundTrip);
             return;

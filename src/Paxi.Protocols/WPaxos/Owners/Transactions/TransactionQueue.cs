@@ -76,7 +76,7 @@ internal sealed class TransactionQueue
         }
     }
 
-    /// <summary>If a transaction waits for any of the group's objects, keeps them until <see cref="FreeKept"/>.</summary>
+    /// <summary>Keeps the group's objects until <see cref="FreeKept"/>, if a transaction waits for one.</summary>
     public bool TryKeepOccupied(ClientTransaction group) => Array.Exists(group.Objects, IsWanted) && _kept.Add(group);
 
     public void FreeKept(ClientTransaction group)
