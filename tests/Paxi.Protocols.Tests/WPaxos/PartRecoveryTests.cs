@@ -38,8 +38,29 @@ public sealed class PartRecoveryTests : CoordinatorSpec
     public void If_the_primary_has_no_part_a_no_op_replaces_the_found_one()
     {
         PromisedByAll("x", Ballot(1, "1.1"));
+        Assert.Equal("", Steps());
 
+        ConfirmBallots();
         Assert.Equal(["y 1", "y 2"], [Steps(), Steps()]);
+    }
+
+    [Fact]
+    public void A_part_that_is_found_in_a_released_object_during_the_recovery_is_resolved_after_it()
+    {
+        PromisedByAll("x", Ballot(1, "1.1"));
+        Tell(new BallotSeen(Key("x"), Ballot(2, "1.2")));
+        Tell(new Handover(Replica("1.2"), Key("x"), Ballot(2, "1.2")));
+        Advance(10);
+        foreach (var member in Quorums.Members.Where(static member => member.Node <= 2))
+        {
+            Promised(member.ToString(), "x", Ballot(3, "1.1"), votes: [new Proposal(s_places[0], Batch.NoOp, s_part)]);
+        }
+
+        ConfirmBallots();
+        Assert.Equal(["y 1", "y 2"], [Steps(), Steps()]);
+
+        ConfirmBallots();
+        Assert.Equal("x 1", Steps());
     }
 
     [Fact]
@@ -74,6 +95,13 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         Tell(new Confirmed(Replica("1.3"), confirm.Start, confirm.Round, []));
 
         Assert.Equal("", Steps());
+    }
+
+    private void ConfirmBallots()
+    {
+        var confirm = Sent<Confirm>()[0].Message;
+        Tell(new Confirmed(Replica("1.1"), confirm.Start, confirm.Round, []));
+        Tell(new Confirmed(Replica("1.2"), confirm.Start, confirm.Round, []));
     }
 
     private void FindPrimaryExecuted()

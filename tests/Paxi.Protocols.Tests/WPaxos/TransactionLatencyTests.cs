@@ -1,7 +1,10 @@
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
 using Xunit;
 using static Paxi.Protocols.Tests.WPaxos.ThreeRegionCluster;
+using WPaxosRoles = Paxi.Protocols.WPaxos.WPaxosRoles;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
@@ -26,6 +29,28 @@ public sealed class TransactionLatencyTests
         using var cluster = new ThreeRegionCluster(settings, ProtocolList.Find(algorithm));
 
         AssertOneRoundTripEach(cluster, Transfer("a", "b"), Transfer("b", "c"), Write("a"), Write("c"));
+    }
+
+    /// <summary>A cleanup that stays due makes another replica take the key from its owner.</summary>
+    [Fact]
+    public void A_key_whose_writers_fill_the_pipeline_drops_its_receipt_and_keeps_its_owner()
+    {
+        using var cluster = new ThreeRegionCluster(nodes: 1);
+        var (simulated, owner) = (cluster.Simulated, new ReplicaId(1, 1));
+        cluster.Do(California, Write("a"));
+        for (var writer = 0; writer < 16; writer++)
+        {
+            KeepWriting(simulated.ClientAt("1.1"));
+            cluster.Advance(0.003);
+        }
+
+        cluster.Do(California, Transfer("a", "b"));
+        cluster.Advance(10);
+
+        Assert.Equal("0", simulated.StatusOf(owner)!.Find(WPaxosRoles.Learner, "receipts"));
+        Assert.Equal("0", simulated.StatusOf(owner)!.Find(WPaxosRoles.Owners, "steals"));
+
+        static void KeepWriting(SimulatedClient client) => client.Send(Write("a"), _ => KeepWriting(client));
     }
 
     [Theory]

@@ -35,6 +35,9 @@ internal sealed class Ownership : OwnerState
     /// <summary>The stamp of a trim that waits for a slot.</summary>
     private SweepStamp? _trim;
 
+    /// <summary>The cleanup that waits for a slot. It precedes the requests, which could fill every slot.</summary>
+    private CleanUp? _cleanup;
+
     private Ownership(IOwnerHost host, ObjectSlots slots, long lastRecovered, TieState tie)
     {
         if (slots.Ballot.Owner != host.Start.Context.Self)
@@ -137,18 +140,12 @@ internal sealed class Ownership : OwnerState
         }
     }
 
-    /// <summary>The learner repeats the request, so it is dropped if it would have to wait.</summary>
     public void CleanUp(CleanUp cleanup)
     {
-        // A part that phase 1 has found may still be open, and a slot after it must state it as decided (rule 3).
-        var isPartOpen = Slots.Decided < Slots.LastLockingSlot;
-        if (cleanup.Object == Key && _recovery is null && HasRoom && !_lock.BlocksRequests && !isPartOpen)
+        if (cleanup.Object == Key)
         {
-            var share = new Share(ShareKind.Cleanup, default, [new Place(Key, default, 0)], Batch.NoOp, [])
-            {
-                Drops = cleanup.Drops,
-            };
-            Propose(Batch.NoOp, share, stamp: null, [], needsReply: false);
+            _cleanup = cleanup;
+            Fill();
         }
     }
 
@@ -216,6 +213,14 @@ internal sealed class Ownership : OwnerState
         {
             Propose(Batch.NoOp, share: null, _trim, [], needsReply: false);
             _trim = null;
+            return true;
+        }
+
+        if (_cleanup is { Drops: var drops } && !_lock.BlocksRequests)
+        {
+            var share = new Share(ShareKind.Cleanup, default, [new Place(Key, default, 0)], Batch.NoOp, []);
+            Propose(Batch.NoOp, share with { Drops = drops }, stamp: null, [], needsReply: false);
+            _cleanup = null;
             return true;
         }
 
@@ -288,6 +293,9 @@ internal sealed class Ownership : OwnerState
             // A part must stay the same when a later epoch proposes it again.
             var stamp = record.Share is { Kind: ShareKind.Part } ? null : Stamp;
             Propose(record.Batch, record.Share, stamp, [], needsReply: isOutcome);
+
+            // A part drops receipts itself, and a cleanup after it would delay the next group.
+            _cleanup = null;
         }
     }
 

@@ -7,8 +7,8 @@ namespace Paxi.Protocols.WPaxos;
 /// Resolves the parts in doubt of one record (rules 5 and 6 in WPaxosMessages.cs). The settlement has reserved the
 /// primary and the object that was found blocked, and all other objects if the primary is in doubt.
 /// <code>
-/// Inspecting → Closing                   there is a receipt, or a part is missing
-/// Inspecting → Confirming → Closing      a slot is executed without a receipt
+/// Inspecting → Closing                   there is a receipt
+/// Inspecting → Confirming → Closing      a part is missing
 /// Inspecting → a joint round → Closing   all parts are in doubt
 /// </code>
 /// </summary>
@@ -22,12 +22,12 @@ internal sealed class PartRecovery(IAttemptHost host, RouterContext router, Owne
     {
         Place[] decided = [.. recovery.Share.Places.Where((place, at) => IsDecided(place, recovery.Reserved[at]))];
         var query = new ReceiptQuery(recovery.Number, recovery.Share.Id, decided);
-        host.AskLearner(recovery, new Inspecting(HasDecidedSlots: decided.Length > 0), query);
+        host.AskLearner(recovery, new Inspecting(), query);
     }
 
     public void OnReceiptKnown(Settlement recovery, bool hasReceipt)
     {
-        if (recovery.Step is not Inspecting inspecting)
+        if (recovery.Step is not Inspecting)
         {
             return;
         }
@@ -49,13 +49,9 @@ internal sealed class PartRecovery(IAttemptHost host, RouterContext router, Owne
             var parts = doubts.Select(one => one.Vote.Share! with { Places = GroupShares.NamedBy(one.Index, places) });
             rounds.Begin(recovery, [.. parts], doubts[0].Vote.Batch);
         }
-        else if (inspecting.HasDecidedSlots)
-        {
-            BeginConfirming(recovery, doubts);
-        }
         else
         {
-            Close(recovery, doubts, isDecided: false);
+            BeginConfirming(recovery, doubts);
         }
     }
 
@@ -105,6 +101,9 @@ internal sealed class PartRecovery(IAttemptHost host, RouterContext router, Owne
     {
         host.End(recovery);
         host.OnSettled(recovery.Id);
+
+        // An object that was released early may have been taken again, and its report ignored during this recovery.
+        Array.ForEach(recovery.Objects, key => owners.Tell(key, new RecheckDoubt(0)));
     }
 
     private static bool IsDecided(Place place, Reserved reserved) => reserved.Decided >= place.Slot;
@@ -171,7 +170,7 @@ internal sealed class PartRecovery(IAttemptHost host, RouterContext router, Owne
     }
 
     /// <summary>The learner must report whether there is a receipt.</summary>
-    private sealed record Inspecting(bool HasDecidedSlots) : TransactionStep;
+    private sealed record Inspecting : TransactionStep;
 
     /// <summary>The acceptors must confirm the ballots, because the receipt may have been dropped.</summary>
     private sealed record Confirming(Confirm Request) : TransactionStep
