@@ -92,9 +92,9 @@ public sealed class JointRoundTests() : CoordinatorSpec(Levels.OneRound)
         Assert.Equal(("0", "0"), (Status("waiting"), Status("owned")));
     }
 
-    /// <summary>The cleanup would not state the part's slot as decided, which rule 3 requires.</summary>
+    /// <summary>The cleanup must state the part's slot as decided (rule 3).</summary>
     [Fact]
-    public void No_cleanup_follows_a_part_that_is_being_proposed_again()
+    public void A_cleanup_waits_for_a_part_that_is_being_proposed_again()
     {
         Place[] places = [new(Key("x"), Ballot(0, "1.1"), 1), new(Key("y"), Ballot(0, "1.1"), 1)];
         var part = new Share(ShareKind.Part, new TransactionId(9, 1), places, Batch.NoOp, []) { HasChanges = true };
@@ -104,9 +104,7 @@ public sealed class JointRoundTests() : CoordinatorSpec(Levels.OneRound)
         PromisedWith(new Proposal(places[1], Batch.NoOp, part), write);
 
         Tell(due);
-        Assert.Equal(["y 1 Part, y 2", "y 3"], [Steps(), Steps()]);
-        Tell(due);
-        Assert.Equal("y 4 Cleanup", Steps());
+        Assert.Equal(["y 1 Part, y 2", "y 3 Cleanup, y 4"], [Steps(), Steps()]);
     }
 
     /// <summary>1.2 refuses y without a higher ballot, as it does for a frozen key.</summary>
