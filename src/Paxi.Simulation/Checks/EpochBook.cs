@@ -29,6 +29,9 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
     /// <summary>The newest epoch that any replica has started.</summary>
     public Epoch Newest => _epochs.Last().Value.Epoch;
 
+    /// <summary>Whether any replica has reported an epoch.</summary>
+    internal bool HasBegun => _of.Count > 0;
+
     /// <summary>The replicas that are in that epoch.</summary>
     public IEnumerable<ReplicaId> Those(long epoch) =>
         _of.Where(pair => pair.Value == epoch).Select(pair => pair.Key).Order();

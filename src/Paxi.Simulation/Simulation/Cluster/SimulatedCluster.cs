@@ -160,6 +160,9 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>The epoch of each replica, and the voters of each epoch.</summary>
     public EpochBook Epochs { get; }
 
+    /// <summary>False until the replicas of a new cluster have bootstrapped it.</summary>
+    internal bool IsCreated => !_options.IsNew || Epochs.HasBegun;
+
     /// <summary>The section <c>paxi</c>, with defaults.</summary>
     public Config Settings { get; }
 

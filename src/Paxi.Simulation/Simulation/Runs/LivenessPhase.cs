@@ -33,6 +33,12 @@ internal sealed class LivenessPhase(
             return;
         }
 
+        // A bootstrap needs every founder, so a permanent fault may begin only after it.
+        if (!run.Cluster.IsCreated && !run.Reach(() => run.Cluster.IsCreated, () => "the cluster is not created"))
+        {
+            return;
+        }
+
         upgrade.Finish();
         Rejoin();
         run.Broken = run.Plan.Lasting is { } lasting ? run.Injector.Begin(lasting) : run.Injector.Exited;
