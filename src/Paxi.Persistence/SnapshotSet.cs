@@ -191,7 +191,7 @@ internal sealed class SnapshotSet(IPaxiClient client, string prefix, string pers
     /// <summary>Removes unfinished uploads. If another node is still writing one, its save fails.</summary>
     private async Task AbortUploadsAsync(CancellationToken cancellation)
     {
-        await foreach (var upload in client.ScanAsync(_uploads, cancellation: cancellation).ConfigureAwait(false))
+        await foreach (var upload in client.ScanAsync(_uploads, cancellationToken: cancellation).ConfigureAwait(false))
         {
             await RemoveAsync(upload.Key, cancellation).ConfigureAwait(false);
         }

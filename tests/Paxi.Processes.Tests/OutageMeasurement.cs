@@ -128,7 +128,7 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
     {
         await Parallel.ForAsync(0, ReclaimMeasurement.Size("PAXI_LIVE_KEYS", 100_000),
             new ParallelOptions { MaxDegreeOfParallelism = 256 },
-            async (name, cancellation) => await client.SetAsync($"live/{name}", s_value, cancellation: cancellation));
+            async (name, cancellation) => await client.SetAsync($"live/{name}", s_value, cancellation));
         var quota = await cluster.MetricAsync(0, "paxi_quota_used_bytes") + FreeBytes;
         await using var command = PaxiProcess.Start(
             "quota", $"{(long)quota >> 10}k", "--config", cluster.ConfigurationFile);
@@ -142,7 +142,7 @@ public sealed class OutageMeasurement(ITestOutputHelper output)
         RepeatAsync(100, async () =>
         {
             var start = _clock.Elapsed;
-            await using var held = await west.AcquireLockAsync("cleanup", cancellation: CancellationToken.None);
+            await using var held = await west.AcquireLockAsync("cleanup", cancellationToken: CancellationToken.None);
             Record("lock", (_clock.Elapsed - start).TotalMilliseconds);
         }, stop),
         RepeatAsync(500, async () =>

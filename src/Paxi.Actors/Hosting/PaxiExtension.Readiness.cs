@@ -16,8 +16,8 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
     /// leader where its protocol needs one. Its disk must respond, and it must not have diverged. Otherwise one line
     /// that says what is missing. Takes 3 s at most.
     /// </summary>
-    public async Task<string?> WhyNotReadyAsync(CancellationToken cancellation = default) =>
-        WhyNotReady(await StatusAsync(cancellation).ConfigureAwait(false));
+    public async Task<string?> WhyNotReadyAsync(CancellationToken cancellationToken = default) =>
+        WhyNotReady(await StatusAsync(cancellationToken).ConfigureAwait(false));
 
     /// <summary>
     /// Completes when the replica is ready. That needs other replicas, so await it after the host has started, and not
@@ -27,12 +27,12 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
     /// The system hosts no replica or has terminated, or the replica has failed.
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    public async Task WhenReadyAsync(CancellationToken cancellation = default)
+    public async Task WhenReadyAsync(CancellationToken cancellationToken = default)
     {
         while (true)
         {
             RequireReplica();
-            switch (await StatusAsync(cancellation).ConfigureAwait(false))
+            switch (await StatusAsync(cancellationToken).ConfigureAwait(false))
             {
                 case { State: ReplicaState.Failed } failed:
                     throw new InvalidOperationException($"replica {_self} has failed: {failed.Reason}");
@@ -40,7 +40,7 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
                     return;
             }
 
-            await Task.Delay(ReadinessInterval, cancellation).ConfigureAwait(false);
+            await Task.Delay(ReadinessInterval, cancellationToken).ConfigureAwait(false);
         }
     }
 

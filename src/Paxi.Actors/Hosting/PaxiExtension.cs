@@ -150,14 +150,14 @@ public sealed partial class PaxiExtension : IExtension
     /// already running, it waits for that one first.
     /// </summary>
     /// <param name="voter">The replica to remove.</param>
-    /// <param name="cancellation">Ends the wait, but not the change.</param>
+    /// <param name="cancellationToken">Ends the wait, but not the change.</param>
     /// <returns>True if this call removed it, and false if this replica votes and knows of no such voter.</returns>
     /// <exception cref="InvalidOperationException">This system hosts no replica, or the change was refused.</exception>
     /// <exception cref="TimeoutException">
     /// The outcome is unknown, usually after <c>epochs.change-timeout</c>. The change may still complete.
     /// </exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    public async Task<bool> RemoveVoterAsync(ReplicaId voter, CancellationToken cancellation = default)
+    public async Task<bool> RemoveVoterAsync(ReplicaId voter, CancellationToken cancellationToken = default)
     {
         var replica = Replica?.Replica
             ?? throw new InvalidOperationException($"the actor system {_system.Name} hosts no replica");
@@ -165,7 +165,8 @@ public sealed partial class PaxiExtension : IExtension
         try
         {
             return await VoterRemoval.RunAsync(
-                voter, request => replica.Ask<ChangeEnded>(request, timeout, cancellation), timeout, cancellation)
+                voter, request => replica.Ask<ChangeEnded>(request, timeout, cancellationToken), timeout,
+                cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (AskTimeoutException silence)

@@ -153,13 +153,13 @@ internal sealed class PaxiRegionStore : IRegionStore
             client.TransactAsync([.. keys.Select(key => new Set(key, value))], cancellation);
 
         public async Task<bool> ReadAsync(string key, CancellationToken cancellation) =>
-            await client.GetAsync(key, cancellation: cancellation) is not null;
+            await client.GetAsync(key, cancellationToken: cancellation) is not null;
 
         public async Task<Func<Task>> LockAsync(string name, CancellationToken cancellation)
         {
             try
             {
-                var held = await client.AcquireLockAsync(name, cancellation: cancellation)
+                var held = await client.AcquireLockAsync(name, cancellationToken: cancellation)
                     .WaitAsync(RegionSpec.Timeout, cancellation);
                 return () => held.DisposeAsync().AsTask();
             }

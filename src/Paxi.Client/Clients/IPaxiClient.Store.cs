@@ -14,8 +14,8 @@ public partial interface IPaxiClient
     /// The revision is compacted or in the future. Or the protocol has no total order, and the scan uses a revision or
     /// any order but ascending keys.
     /// </exception>
-    Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).ScanPageAsync(scan, cancellation);
+    Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).ScanPageAsync(scan, cancellationToken);
 
     /// <summary>Reads all entries of a range in key order, page by page, at one revision.</summary>
     /// <remarks>Without a total order there is no such revision; it returns each key that existed throughout.</remarks>
@@ -26,22 +26,22 @@ public partial interface IPaxiClient
     /// The revision is compacted. This can also happen between two pages.
     /// </exception>
     IAsyncEnumerable<StoreEntry> ScanAsync(
-        KeyRange range, long revision = 0, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).Ranges.ScanAsync(new Scan(range) { Revision = revision }, cancellation);
+        KeyRange range, long revision = 0, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).Ranges.ScanAsync(new Scan(range) { Revision = revision }, cancellationToken);
 
     /// <summary>Reads all entries whose keys start with the prefix, in key order, at one revision.</summary>
     IAsyncEnumerable<StoreEntry> ScanAsync(
-        string prefix, long revision = 0, CancellationToken cancellation = default) =>
-        ScanAsync(KeyRange.Prefix(prefix), revision, cancellation);
+        string prefix, long revision = 0, CancellationToken cancellationToken = default) =>
+        ScanAsync(KeyRange.Prefix(prefix), revision, cancellationToken);
 
     /// <summary>Counts the keys in a range.</summary>
-    Task<long> CountAsync(KeyRange range, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).CountAsync(range, cancellation);
+    Task<long> CountAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).CountAsync(range, cancellationToken);
 
     /// <summary>Reads a key with its revisions and its lease. Returns null if the key is absent.</summary>
     /// <remarks>If you need only the value, use <c>GetAsync</c>, which works in every protocol.</remarks>
-    Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).GetEntryAsync(key, cancellation);
+    Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).GetEntryAsync(key, cancellationToken);
 
     /// <summary>Writes a key that is deleted after a time, unless it is written again before.</summary>
     /// <remarks>For a key that lives as long as this process, use <see cref="GrantLeaseAsync"/>.</remarks>
@@ -49,31 +49,31 @@ public partial interface IPaxiClient
     /// <exception cref="PaxiFailedException">Nothing was written, as in a protocol without leases.</exception>
     /// <exception cref="PaxiUnknownOutcomeException">The key may be written, with its time to live.</exception>
     Task<PutResult> PutAsync(
-        string key, string value, TimeSpan timeToLive, CancellationToken cancellation = default) =>
-        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellation);
+        string key, string value, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellationToken);
 
     /// <inheritdoc cref="PutAsync(string, string, TimeSpan, CancellationToken)"/>
     Task<PutResult> PutAsync(
-        string key, ReadOnlyMemory<byte> value, TimeSpan timeToLive, CancellationToken cancellation = default) =>
-        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellation);
+        string key, ReadOnlyMemory<byte> value, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellationToken);
 
     /// <summary>Writes a value, optionally with a lease or a time to live, and returns its revision.</summary>
     /// <remarks>If you need none of these, use <c>SetAsync</c>, which works in every protocol.</remarks>
     /// <exception cref="StoreRefusedException">The lease has expired or was revoked.</exception>
-    Task<PutResult> PutAsync(Put put, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).DoAsync<PutResult>(put, cancellation);
+    Task<PutResult> PutAsync(Put put, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).DoAsync<PutResult>(put, cancellationToken);
 
     /// <summary>Deletes all keys of a range in one revision.</summary>
-    Task<DeleteResult> DeleteRangeAsync(KeyRange range, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).DoAsync<DeleteResult>(new DeleteRange(range), cancellation);
+    Task<DeleteResult> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).DoAsync<DeleteResult>(new DeleteRange(range), cancellationToken);
 
     /// <summary>
     /// Waits for <see cref="Compact.Grace"/>, then discards the history before the given revision. A watch that has not
     /// reached that revision fails.
     /// </summary>
     /// <exception cref="StoreRefusedException">The revision is already compacted, or is in the future.</exception>
-    Task CompactAsync(long revision, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).CompactAsync(revision, cancellation);
+    Task CompactAsync(long revision, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).CompactAsync(revision, cancellationToken);
 
     /// <summary>
     /// Executes <paramref name="then"/> if all conditions hold, and <paramref name="otherwise"/> if not. All writes get
@@ -83,8 +83,9 @@ public partial interface IPaxiClient
         IReadOnlyList<Condition> when,
         IReadOnlyList<StoreOperation> then,
         IReadOnlyList<StoreOperation>? otherwise = null,
-        CancellationToken cancellation = default) =>
-        StoreClient.Of(this).DoAsync<ConditionalResult>(new Conditional(when, then, otherwise ?? []), cancellation);
+        CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).DoAsync<ConditionalResult>(
+            new Conditional(when, then, otherwise ?? []), cancellationToken);
 
     /// <summary>Reports every change in a range exactly once and in order, across outages and leader changes.</summary>
     /// <remarks>
@@ -99,13 +100,13 @@ public partial interface IPaxiClient
     /// The caller lacks the permission to read the range, or the client has stopped.
     /// </exception>
     IAsyncEnumerable<KeyChange> WatchAsync(
-        KeyRange range, long fromRevision = 0, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).Watches.ChangesAsync(range, fromRevision, cancellation);
+        KeyRange range, long fromRevision = 0, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).Watches.ChangesAsync(range, fromRevision, cancellationToken);
 
     /// <summary>Watches the keys that start with the prefix.</summary>
     IAsyncEnumerable<KeyChange> WatchAsync(
-        string prefix, long fromRevision = 0, CancellationToken cancellation = default) =>
-        WatchAsync(KeyRange.Prefix(prefix), fromRevision, cancellation);
+        string prefix, long fromRevision = 0, CancellationToken cancellationToken = default) =>
+        WatchAsync(KeyRange.Prefix(prefix), fromRevision, cancellationToken);
 
     /// <summary>
     /// Watches a range, in batches that report the progress of the watch. The first batch is empty and confirms that
@@ -113,8 +114,8 @@ public partial interface IPaxiClient
     /// </summary>
     /// <exception cref="StoreRefusedException">The next change to report has been compacted.</exception>
     IAsyncEnumerable<WatchBatch> WatchBatchesAsync(
-        KeyRange range, WatchOptions options, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).Watches.BatchesAsync(range, options, cancellation);
+        KeyRange range, WatchOptions options, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).Watches.BatchesAsync(range, options, cancellationToken);
 
     /// <summary>
     /// Creates a lease and renews it until it is disposed of or lost. Where each key has its own log, as in WPaxos, a
@@ -123,8 +124,8 @@ public partial interface IPaxiClient
     /// <exception cref="PaxiUnknownOutcomeException">
     /// No answer arrived. If the lease was granted, it will expire.
     /// </exception>
-    Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).KeyLeases.GrantAsync(timeToLive, cancellation);
+    Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).KeyLeases.GrantAsync(timeToLive, cancellationToken);
 
     /// <summary>Waits for a lock, in order of arrival and across outages. The lock is not reentrant.</summary>
     /// <remarks>Without a total order, as on <c>wpaxos</c>, the order is approximate, but nobody starves.</remarks>
@@ -132,31 +133,31 @@ public partial interface IPaxiClient
     /// The wait was cancelled, and the caller has left the queue.
     /// </exception>
     Task<IHeldLock> AcquireLockAsync(
-        string name, LockOptions? options = null, CancellationToken cancellation = default) =>
-        ClientLocks.AcquireAsync(StoreClient.Of(this), name, options, cancellation);
+        string name, LockOptions? options = null, CancellationToken cancellationToken = default) =>
+        ClientLocks.AcquireAsync(StoreClient.Of(this), name, options, cancellationToken);
 
     /// <summary>Acquires a lock if nobody holds it or waits for it. Otherwise returns null.</summary>
     /// <exception cref="PaxiException">The store did not answer. The lock is not held.</exception>
     Task<IHeldLock?> TryAcquireLockAsync(
-        string name, LockOptions? options = null, CancellationToken cancellation = default) =>
-        ClientLocks.TryAcquireAsync(StoreClient.Of(this), name, options, cancellation);
+        string name, LockOptions? options = null, CancellationToken cancellationToken = default) =>
+        ClientLocks.TryAcquireAsync(StoreClient.Of(this), name, options, cancellationToken);
 
     /// <summary>
     /// Waits until this candidate is the leader. An election is a lock whose value others can read and observe.
     /// </summary>
     /// <param name="value">The value to publish. It overrides <see cref="LockOptions.Value"/>.</param>
     Task<ILeadership> ElectAsync(
-        string name, string value, LockOptions? options = null, CancellationToken cancellation = default) =>
-        ClientLocks.ElectAsync(StoreClient.Of(this), name, value, options, cancellation);
+        string name, string value, LockOptions? options = null, CancellationToken cancellationToken = default) =>
+        ClientLocks.ElectAsync(StoreClient.Of(this), name, value, options, cancellationToken);
 
     /// <summary>Reads the entry of the current leader or lock holder. Returns null if there is none.</summary>
-    Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
-        ClientLocks.LeaderAsync(StoreClient.Of(this), name, cancellation);
+    Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellationToken = default) =>
+        ClientLocks.LeaderAsync(StoreClient.Of(this), name, cancellationToken);
 
     /// <summary>
     /// Reports the current leader, and then each new leader or value. A leader that came and went between two reads may
     /// be skipped.
     /// </summary>
-    IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellation = default) =>
-        ClientLocks.ObserveAsync(StoreClient.Of(this), name, cancellation);
+    IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellationToken = default) =>
+        ClientLocks.ObserveAsync(StoreClient.Of(this), name, cancellationToken);
 }

@@ -28,21 +28,21 @@ public partial interface IPaxiClient
     /// Cancellation stops the wait. A command that was not sent yet is dropped and fails. A command that was sent has
     /// an unknown outcome and may still take effect.
     /// </remarks>
-    Task<Reply> SendAsync(Command command, CancellationToken cancellation = default);
+    Task<Reply> SendAsync(Command command, CancellationToken cancellationToken = default);
 
     /// <summary>Reads the value of a key. Returns null if the key is absent.</summary>
     /// <exception cref="PaxiFailedException">The read was not sent, or no replica accepts it.</exception>
     /// <exception cref="PaxiUnknownOutcomeException">No answer came in time.</exception>
     /// <exception cref="OperationCanceledException">It was cancelled.</exception>
-    Task<ReadOnlyMemory<byte>?> GetAsync(string key, CancellationToken cancellation = default);
+    Task<ReadOnlyMemory<byte>?> GetAsync(string key, CancellationToken cancellationToken = default);
 
     /// <summary>Reads the value of a key in the given read mode. Returns null if the key is absent.</summary>
     /// <inheritdoc cref="GetAsync(string, CancellationToken)" path="/exception"/>
-    Task<ReadOnlyMemory<byte>?> GetAsync(string key, ReadMode mode, CancellationToken cancellation = default);
+    Task<ReadOnlyMemory<byte>?> GetAsync(string key, ReadMode mode, CancellationToken cancellationToken = default);
 
     /// <summary>Reads the value of a key as UTF-8 text. Returns null if the key is absent.</summary>
     /// <inheritdoc cref="GetAsync(string, CancellationToken)" path="/exception"/>
-    Task<string?> GetStringAsync(string key, CancellationToken cancellation = default);
+    Task<string?> GetStringAsync(string key, CancellationToken cancellationToken = default);
 
     /// <summary>Writes a value. Returns the previous value, or null if the key was absent.</summary>
     /// <remarks>For a key that expires, use <c>PutAsync</c> with a time to live.</remarks>
@@ -53,14 +53,14 @@ public partial interface IPaxiClient
     /// </exception>
     /// <exception cref="OperationCanceledException">The command was cancelled and has no effect.</exception>
     Task<ReadOnlyMemory<byte>?> SetAsync(
-        string key, ReadOnlyMemory<byte> value, CancellationToken cancellation = default);
+        string key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)"/>
-    Task<string?> SetAsync(string key, string value, CancellationToken cancellation = default);
+    Task<string?> SetAsync(string key, string value, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a key. Returns the previous value, or null if the key was absent.</summary>
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)" path="/exception"/>
-    Task<ReadOnlyMemory<byte>?> DeleteAsync(string key, CancellationToken cancellation = default);
+    Task<ReadOnlyMemory<byte>?> DeleteAsync(string key, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Writes <paramref name="value"/> if the key holds <paramref name="expected"/>, where null means absent.
@@ -68,16 +68,17 @@ public partial interface IPaxiClient
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)" path="/exception"/>
     Task<Swap<ReadOnlyMemory<byte>?>> CompareAndSetAsync(
         string key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value,
-        CancellationToken cancellation = default);
+        CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="CompareAndSetAsync(string, ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}, CancellationToken)"/>
     Task<Swap<ReadOnlyMemory<byte>?>> CompareAndSetAsync(
-        string key, ExpectedBytes? expected, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
-        CompareAndSetAsync(key, (ReadOnlyMemory<byte>?)expected, value, cancellation);
+        string key, ExpectedBytes? expected, ReadOnlyMemory<byte> value,
+        CancellationToken cancellationToken = default) =>
+        CompareAndSetAsync(key, (ReadOnlyMemory<byte>?)expected, value, cancellationToken);
 
     /// <inheritdoc cref="CompareAndSetAsync(string, ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}, CancellationToken)"/>
     Task<Swap<string?>> CompareAndSetAsync(
-        string key, string? expected, string value, CancellationToken cancellation = default);
+        string key, string? expected, string value, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Executes all commands atomically and in order, and returns the reply to each. A <see cref="CompareAndSet"/> that
@@ -85,11 +86,11 @@ public partial interface IPaxiClient
     /// </summary>
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)" path="/exception"/>
     Task<IReadOnlyList<Reply>> TransactAsync(
-        IReadOnlyList<KeyCommand> commands, CancellationToken cancellation = default);
+        IReadOnlyList<KeyCommand> commands, CancellationToken cancellationToken = default);
 
     /// <summary>Reads the versions of a key that the store keeps, oldest first.</summary>
     /// <inheritdoc cref="GetAsync(string, CancellationToken)" path="/exception"/>
-    Task<IReadOnlyList<ReadOnlyMemory<byte>>> HistoryAsync(string key, CancellationToken cancellation = default);
+    Task<IReadOnlyList<ReadOnlyMemory<byte>>> HistoryAsync(string key, CancellationToken cancellationToken = default);
 
     /// <summary>Sends a command to a custom state machine and returns its result.</summary>
     /// <param name="body">The command in the state machine's own encoding. It must not be empty.</param>
@@ -98,7 +99,7 @@ public partial interface IPaxiClient
     /// </param>
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)" path="/exception"/>
     Task<ReadOnlyMemory<byte>> InvokeAsync(
-        ReadOnlyMemory<byte> body, bool isReadOnly = false, CancellationToken cancellation = default);
+        ReadOnlyMemory<byte> body, bool isReadOnly = false, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Only for <c>dynamo</c>: reads the concurrent versions of a key, and the context for replacing them.
@@ -107,7 +108,7 @@ public partial interface IPaxiClient
     /// The protocol keeps no siblings, or no replica accepts the read.
     /// </exception>
     /// <exception cref="PaxiUnknownOutcomeException">No answer came in time.</exception>
-    Task<Siblings> GetSiblingsAsync(string key, CancellationToken cancellation = default);
+    Task<Siblings> GetSiblingsAsync(string key, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Only for <c>dynamo</c>: replaces the siblings that an earlier read returned. Other siblings remain.
@@ -123,14 +124,14 @@ public partial interface IPaxiClient
     /// The write may or may not have taken effect, or may take effect later.
     /// </exception>
     Task SetAfterAsync(
-        string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellation = default);
+        string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="SetAfterAsync(string, ReadOnlyMemory{byte}, string, CancellationToken)"/>
-    Task SetAfterAsync(string key, string value, string context, CancellationToken cancellation = default);
+    Task SetAfterAsync(string key, string value, string context, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Only for <c>dynamo</c>: deletes the siblings that an earlier read returned. Other siblings remain.
     /// </summary>
     /// <inheritdoc cref="SetAfterAsync(string, ReadOnlyMemory{byte}, string, CancellationToken)" path="/exception"/>
-    Task DeleteAfterAsync(string key, string context, CancellationToken cancellation = default);
+    Task DeleteAfterAsync(string key, string context, CancellationToken cancellationToken = default);
 }

@@ -6,19 +6,20 @@ namespace Paxi.Actors.Clients;
 public sealed partial class PaxiClient
 {
     /// <inheritdoc/>
-    public async Task<Siblings> GetSiblingsAsync(string key, CancellationToken cancellation = default) =>
-        (await DoAsync(new GetSiblings(key), cancellation).ConfigureAwait(false)).Siblings!;
+    public async Task<Siblings> GetSiblingsAsync(string key, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new GetSiblings(key), cancellationToken).ConfigureAwait(false)).Siblings!;
 
     /// <inheritdoc/>
     public Task SetAfterAsync(
-        string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellation = default) =>
-        DoAsync(new SetAfter(key, value, context), cancellation);
+        string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellationToken = default) =>
+        DoAsync(new SetAfter(key, value, context), cancellationToken);
 
     /// <inheritdoc/>
-    public Task SetAfterAsync(string key, string value, string context, CancellationToken cancellation = default) =>
-        SetAfterAsync(key, CommandValues.Of(value), context, cancellation);
+    public Task SetAfterAsync(
+        string key, string value, string context, CancellationToken cancellationToken = default) =>
+        SetAfterAsync(key, CommandValues.Of(value), context, cancellationToken);
 
     /// <inheritdoc/>
-    public Task DeleteAfterAsync(string key, string context, CancellationToken cancellation = default) =>
-        DoAsync(new DeleteAfter(key, context), cancellation);
+    public Task DeleteAfterAsync(string key, string context, CancellationToken cancellationToken = default) =>
+        DoAsync(new DeleteAfter(key, context), cancellationToken);
 }

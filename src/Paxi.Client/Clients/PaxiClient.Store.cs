@@ -22,98 +22,99 @@ public sealed partial class PaxiClient
     }
 
     /// <inheritdoc/>
-    public Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellation = default) =>
-        Store.ScanPageAsync(scan, cancellation);
+    public Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellationToken = default) =>
+        Store.ScanPageAsync(scan, cancellationToken);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEntry> ScanAsync(
-        KeyRange range, long revision = 0, CancellationToken cancellation = default) =>
-        Store.Ranges.ScanAsync(new Scan(range) { Revision = revision }, cancellation);
+        KeyRange range, long revision = 0, CancellationToken cancellationToken = default) =>
+        Store.Ranges.ScanAsync(new Scan(range) { Revision = revision }, cancellationToken);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEntry> ScanAsync(
-        string prefix, long revision = 0, CancellationToken cancellation = default) =>
-        ScanAsync(KeyRange.Prefix(prefix), revision, cancellation);
+        string prefix, long revision = 0, CancellationToken cancellationToken = default) =>
+        ScanAsync(KeyRange.Prefix(prefix), revision, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<long> CountAsync(KeyRange range, CancellationToken cancellation = default) =>
-        Store.CountAsync(range, cancellation);
+    public Task<long> CountAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+        Store.CountAsync(range, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation = default) =>
-        Store.GetEntryAsync(key, cancellation);
-
-    /// <inheritdoc/>
-    public Task<PutResult> PutAsync(
-        string key, string value, TimeSpan timeToLive, CancellationToken cancellation = default) =>
-        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellation);
+    public Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellationToken = default) =>
+        Store.GetEntryAsync(key, cancellationToken);
 
     /// <inheritdoc/>
     public Task<PutResult> PutAsync(
-        string key, ReadOnlyMemory<byte> value, TimeSpan timeToLive, CancellationToken cancellation = default) =>
-        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellation);
+        string key, string value, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<PutResult> PutAsync(Put put, CancellationToken cancellation = default) =>
-        Store.DoAsync<PutResult>(put, cancellation);
+    public Task<PutResult> PutAsync(
+        string key, ReadOnlyMemory<byte> value, TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<DeleteResult> DeleteRangeAsync(KeyRange range, CancellationToken cancellation = default) =>
-        Store.DoAsync<DeleteResult>(new DeleteRange(range), cancellation);
+    public Task<PutResult> PutAsync(Put put, CancellationToken cancellationToken = default) =>
+        Store.DoAsync<PutResult>(put, cancellationToken);
 
     /// <inheritdoc/>
-    public Task CompactAsync(long revision, CancellationToken cancellation = default) =>
-        Store.CompactAsync(revision, cancellation);
+    public Task<DeleteResult> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+        Store.DoAsync<DeleteResult>(new DeleteRange(range), cancellationToken);
+
+    /// <inheritdoc/>
+    public Task CompactAsync(long revision, CancellationToken cancellationToken = default) =>
+        Store.CompactAsync(revision, cancellationToken);
 
     /// <inheritdoc/>
     public Task<ConditionalResult> TransactIfAsync(
         IReadOnlyList<Condition> when,
         IReadOnlyList<StoreOperation> then,
         IReadOnlyList<StoreOperation>? otherwise = null,
-        CancellationToken cancellation = default) =>
-        Store.DoAsync<ConditionalResult>(new Conditional(when, then, otherwise ?? []), cancellation);
+        CancellationToken cancellationToken = default) =>
+        Store.DoAsync<ConditionalResult>(new Conditional(when, then, otherwise ?? []), cancellationToken);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<KeyChange> WatchAsync(
-        KeyRange range, long fromRevision = 0, CancellationToken cancellation = default) =>
-        Store.Watches.ChangesAsync(range, fromRevision, cancellation);
+        KeyRange range, long fromRevision = 0, CancellationToken cancellationToken = default) =>
+        Store.Watches.ChangesAsync(range, fromRevision, cancellationToken);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<KeyChange> WatchAsync(
-        string prefix, long fromRevision = 0, CancellationToken cancellation = default) =>
-        WatchAsync(KeyRange.Prefix(prefix), fromRevision, cancellation);
+        string prefix, long fromRevision = 0, CancellationToken cancellationToken = default) =>
+        WatchAsync(KeyRange.Prefix(prefix), fromRevision, cancellationToken);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<WatchBatch> WatchBatchesAsync(
-        KeyRange range, WatchOptions options, CancellationToken cancellation = default) =>
-        Store.Watches.BatchesAsync(range, options, cancellation);
+        KeyRange range, WatchOptions options, CancellationToken cancellationToken = default) =>
+        Store.Watches.BatchesAsync(range, options, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellation = default) =>
-        Store.KeyLeases.GrantAsync(timeToLive, cancellation);
+    public Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
+        Store.KeyLeases.GrantAsync(timeToLive, cancellationToken);
 
     /// <inheritdoc/>
     public Task<IHeldLock> AcquireLockAsync(
-        string name, LockOptions? options = null, CancellationToken cancellation = default) =>
-        ClientLocks.AcquireAsync(Store, name, options, cancellation);
+        string name, LockOptions? options = null, CancellationToken cancellationToken = default) =>
+        ClientLocks.AcquireAsync(Store, name, options, cancellationToken);
 
     /// <inheritdoc/>
     public Task<IHeldLock?> TryAcquireLockAsync(
-        string name, LockOptions? options = null, CancellationToken cancellation = default) =>
-        ClientLocks.TryAcquireAsync(Store, name, options, cancellation);
+        string name, LockOptions? options = null, CancellationToken cancellationToken = default) =>
+        ClientLocks.TryAcquireAsync(Store, name, options, cancellationToken);
 
     /// <inheritdoc/>
     public Task<ILeadership> ElectAsync(
-        string name, string value, LockOptions? options = null, CancellationToken cancellation = default) =>
-        ClientLocks.ElectAsync(Store, name, value, options, cancellation);
+        string name, string value, LockOptions? options = null, CancellationToken cancellationToken = default) =>
+        ClientLocks.ElectAsync(Store, name, value, options, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
-        ClientLocks.LeaderAsync(Store, name, cancellation);
+    public Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellationToken = default) =>
+        ClientLocks.LeaderAsync(Store, name, cancellationToken);
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellation = default) =>
-        ClientLocks.ObserveAsync(Store, name, cancellation);
+    public IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(
+        string name, CancellationToken cancellationToken = default) =>
+        ClientLocks.ObserveAsync(Store, name, cancellationToken);
 
     /// <summary>If the client actor keeps running, the next call creates a new store client.</summary>
     private void CloseStore() => Interlocked.Exchange(ref _store, null)?.Close();

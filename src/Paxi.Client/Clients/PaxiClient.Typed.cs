@@ -7,67 +7,68 @@ namespace Paxi.Actors.Clients;
 public sealed partial class PaxiClient
 {
     /// <inheritdoc/>
-    public async Task<ReadOnlyMemory<byte>?> GetAsync(string key, CancellationToken cancellation = default) =>
-        (await DoAsync(new Get(key), cancellation).ConfigureAwait(false)).Value;
+    public async Task<ReadOnlyMemory<byte>?> GetAsync(string key, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new Get(key), cancellationToken).ConfigureAwait(false)).Value;
 
     /// <inheritdoc/>
     public async Task<ReadOnlyMemory<byte>?> GetAsync(
-        string key, ReadMode mode, CancellationToken cancellation = default) =>
-        (await DoAsync(new Get(key) { Mode = mode }, cancellation).ConfigureAwait(false)).Value;
+        string key, ReadMode mode, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new Get(key) { Mode = mode }, cancellationToken).ConfigureAwait(false)).Value;
 
     /// <inheritdoc/>
-    public async Task<string?> GetStringAsync(string key, CancellationToken cancellation = default) =>
-        (await DoAsync(new Get(key), cancellation).ConfigureAwait(false)).Text;
+    public async Task<string?> GetStringAsync(string key, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new Get(key), cancellationToken).ConfigureAwait(false)).Text;
 
     /// <inheritdoc/>
     public async Task<ReadOnlyMemory<byte>?> SetAsync(
-        string key, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
-        (await DoAsync(new Set(key, value), cancellation).ConfigureAwait(false)).Value;
+        string key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new Set(key, value), cancellationToken).ConfigureAwait(false)).Value;
 
     /// <inheritdoc/>
-    public async Task<string?> SetAsync(string key, string value, CancellationToken cancellation = default) =>
-        (await DoAsync(new Set(key, value), cancellation).ConfigureAwait(false)).Text;
+    public async Task<string?> SetAsync(string key, string value, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new Set(key, value), cancellationToken).ConfigureAwait(false)).Text;
 
     /// <inheritdoc/>
-    public async Task<ReadOnlyMemory<byte>?> DeleteAsync(string key, CancellationToken cancellation = default) =>
-        (await DoAsync(new Delete(key), cancellation).ConfigureAwait(false)).Value;
+    public async Task<ReadOnlyMemory<byte>?> DeleteAsync(string key, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new Delete(key), cancellationToken).ConfigureAwait(false)).Value;
 
     /// <inheritdoc/>
     public async Task<Swap<ReadOnlyMemory<byte>?>> CompareAndSetAsync(
         string key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value,
-        CancellationToken cancellation = default)
+        CancellationToken cancellationToken = default)
     {
-        var reply = await DoAsync(new CompareAndSet(key, expected, value), cancellation).ConfigureAwait(false);
+        var reply = await DoAsync(new CompareAndSet(key, expected, value), cancellationToken).ConfigureAwait(false);
         return new(reply.Swapped, reply.Value);
     }
 
     /// <inheritdoc/>
     public Task<Swap<ReadOnlyMemory<byte>?>> CompareAndSetAsync(
-        string key, ExpectedBytes? expected, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
-        CompareAndSetAsync(key, (ReadOnlyMemory<byte>?)expected, value, cancellation);
+        string key, ExpectedBytes? expected, ReadOnlyMemory<byte> value,
+        CancellationToken cancellationToken = default) =>
+        CompareAndSetAsync(key, (ReadOnlyMemory<byte>?)expected, value, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<Swap<string?>> CompareAndSetAsync(
-        string key, string? expected, string value, CancellationToken cancellation = default)
+        string key, string? expected, string value, CancellationToken cancellationToken = default)
     {
-        var reply = await DoAsync(new CompareAndSet(key, expected, value), cancellation).ConfigureAwait(false);
+        var reply = await DoAsync(new CompareAndSet(key, expected, value), cancellationToken).ConfigureAwait(false);
         return new(reply.Swapped, reply.Text);
     }
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<Reply>> TransactAsync(
-        IReadOnlyList<KeyCommand> commands, CancellationToken cancellation = default) =>
-        (await DoAsync(new Transact(commands), cancellation).ConfigureAwait(false)).Parts!;
+        IReadOnlyList<KeyCommand> commands, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new Transact(commands), cancellationToken).ConfigureAwait(false)).Parts!;
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> HistoryAsync(
-        string key, CancellationToken cancellation = default) =>
-        (await DoAsync(new GetHistory(key), cancellation).ConfigureAwait(false)).Versions!;
+        string key, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new GetHistory(key), cancellationToken).ConfigureAwait(false)).Versions!;
 
     /// <inheritdoc/>
     public async Task<ReadOnlyMemory<byte>> InvokeAsync(
-        ReadOnlyMemory<byte> body, bool isReadOnly = false, CancellationToken cancellation = default) =>
-        (await DoAsync(new Invoke(body, isReadOnly), cancellation).ConfigureAwait(false)).Value!.Value;
+        ReadOnlyMemory<byte> body, bool isReadOnly = false, CancellationToken cancellationToken = default) =>
+        (await DoAsync(new Invoke(body, isReadOnly), cancellationToken).ConfigureAwait(false)).Value!.Value;
 
     private async Task<Reply> DoAsync(Command command, CancellationToken cancellation)
     {

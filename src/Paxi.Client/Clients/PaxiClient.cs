@@ -149,17 +149,17 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <inheritdoc/>
-    public Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)
+    public Task<Reply> SendAsync(Command command, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(command);
-        return ClientTelemetry.HasListeners ? Observe(command, cancellation) : Send(command, cancellation);
+        return ClientTelemetry.HasListeners ? Observe(command, cancellationToken) : Send(command, cancellationToken);
     }
 
     /// <inheritdoc cref="SendAsync(Command, CancellationToken)"/>
-    public Task<Reply> SendAsync(Command command, ReadMode mode, CancellationToken cancellation = default)
+    public Task<Reply> SendAsync(Command command, ReadMode mode, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(command);
-        return SendAsync(command with { Mode = mode }, cancellation);
+        return SendAsync(command with { Mode = mode }, cancellationToken);
     }
 
     /// <summary>

@@ -29,7 +29,7 @@ public sealed class LockTests : IDisposable
         {
             for (var round = 0; round < 6; round++)
             {
-                await using var held = await Client.AcquireLockAsync("job", cancellation: Soon);
+                await using var held = await Client.AcquireLockAsync("job", cancellationToken: Soon);
                 Assert.Equal(1, Interlocked.Increment(ref holders));
                 Assert.True(_store.Do<ConditionalResult>(new Conditional([held.IsHeld], [], [])).Succeeded);
                 fences.Add(held.Fence);
@@ -47,8 +47,8 @@ public sealed class LockTests : IDisposable
     {
         var holder = await Client.AcquireLockAsync("job");
         using var impatience = new CancellationTokenSource();
-        var second = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellation: impatience.Token));
-        var third = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellation: Soon));
+        var second = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellationToken: impatience.Token));
+        var third = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellationToken: Soon));
         Assert.Null(await Client.TryAcquireLockAsync("job"));
         await impatience.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => second);
@@ -62,7 +62,7 @@ public sealed class LockTests : IDisposable
     public async Task Every_command_of_a_holder_and_a_waiter_overtakes_the_ordinary_ones()
     {
         var holder = await Client.AcquireLockAsync("job");
-        var waiter = await EnqueuedAsync(() => Client.ElectAsync("job", "0", cancellation: Soon));
+        var waiter = await EnqueuedAsync(() => Client.ElectAsync("job", "0", cancellationToken: Soon));
         await holder.DisposeAsync();
         await using (var leader = await waiter)
         {
@@ -84,7 +84,7 @@ public sealed class LockTests : IDisposable
             return command is Conditional ? UnsteadyClient.Silence : reply;
         };
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => Client.AcquireLockAsync("job", cancellation: impatience.Token));
+            () => Client.AcquireLockAsync("job", cancellationToken: impatience.Token));
         Assert.Empty(_store.Keys());
     }
 
@@ -99,7 +99,7 @@ public sealed class LockTests : IDisposable
             written.TrySetResult();
             return reply;
         };
-        await using var held = await Client.TryAcquireLockAsync("job", cancellation: Soon);
+        await using var held = await Client.TryAcquireLockAsync("job", cancellationToken: Soon);
         Assert.Equal([held!.Key], _store.Keys());
         Assert.Equal(2, _store.Sent.OfType<Conditional>().Count());
     }
@@ -119,8 +119,8 @@ public sealed class LockTests : IDisposable
             return command is GrantLease && granted.TrySetResult() ? await lost.Task : reply;
         };
         var call = caller == "tries"
-            ? (Task)Client.TryAcquireLockAsync("job", cancellation: impatience.Token)
-            : Client.AcquireLockAsync("job", cancellation: impatience.Token);
+            ? (Task)Client.TryAcquireLockAsync("job", cancellationToken: impatience.Token)
+            : Client.AcquireLockAsync("job", cancellationToken: impatience.Token);
         await UnsteadyClient.UntilAsync(() => _store.Keys().Length == 1);
         await (caller == "cancelled" ? impatience.CancelAsync() : Task.CompletedTask);
         lost.SetResult(UnsteadyClient.Silence);
@@ -134,7 +134,7 @@ public sealed class LockTests : IDisposable
     public async Task A_deleted_key_loses_the_lock_and_a_waiter_without_a_key_goes_to_the_end()
     {
         await using var holder = await Client.AcquireLockAsync("job");
-        var waiter = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellation: Soon));
+        var waiter = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellationToken: Soon));
         var deleted = _store.Do<DeleteResult>(new DeleteRange(KeyRange.Prefix("job/"))).Revision;
         await UnsteadyClient.UntilAsync(() => holder.Lost.IsCancellationRequested);
         Assert.True((await waiter).Fence > deleted);
@@ -145,7 +145,7 @@ public sealed class LockTests : IDisposable
     public async Task Holder_and_waiter_go_on_when_their_watches_fall_behind_the_history()
     {
         var holder = await Client.AcquireLockAsync("job");
-        var waiter = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellation: Soon));
+        var waiter = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellationToken: Soon));
         var (refused, compacting) = (0, new Lock());
         _store.Network = (command, execute) =>
         {
@@ -292,7 +292,7 @@ public sealed class LockTests : IDisposable
         var refused = 0;
         _store.Network = (_, execute) =>
             Task.FromResult(Interlocked.Increment(ref refused) < 20 ? UnsteadyClient.NotBegun : execute());
-        var waiter = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellation: Soon));
+        var waiter = await EnqueuedAsync(() => Client.AcquireLockAsync("job", cancellationToken: Soon));
         Assert.Equal((false, false), (holder.Lost.IsCancellationRequested, waiter.IsCompleted));
         await holder.DisposeAsync();
         Assert.True((await waiter).Fence > holder.Fence);
@@ -304,9 +304,9 @@ public sealed class LockTests : IDisposable
         _store.LoseHalf(3);
         await using var observer = Client.ObserveLeaderAsync("chair", Soon).GetAsyncEnumerator(Soon);
         var heard = HearAsync();
-        var ann = await Client.ElectAsync("chair", "ann", cancellation: Soon);
+        var ann = await Client.ElectAsync("chair", "ann", cancellationToken: Soon);
         Assert.Equal("ann", await heard);
-        var bob = await EnqueuedAsync(() => Client.ElectAsync("chair", "bob", cancellation: Soon));
+        var bob = await EnqueuedAsync(() => Client.ElectAsync("chair", "bob", cancellationToken: Soon));
         foreach (var value in (string[])["1", "2", "3", "4", "5"])
         {
             await ann.ProclaimAsync(value, Soon);

@@ -49,7 +49,7 @@ public sealed class ManyWaitersTests : IDisposable
 
     private async Task AcquireAsync(Action<long> hold)
     {
-        await using var held = await _store.Client.AcquireLockAsync("job", cancellation: _timeout.Token);
+        await using var held = await _store.Client.AcquireLockAsync("job", cancellationToken: _timeout.Token);
         hold(held.Fence);
     }
 

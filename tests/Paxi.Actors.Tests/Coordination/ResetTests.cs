@@ -74,19 +74,19 @@ public sealed class ResetTests : IDisposable
     public async Task The_next_holder_of_a_lock_never_shares_the_lease_of_one_that_the_copy_lacks()
     {
         var putBack = _store.Copy();
-        await using var first = await _store.Client.AcquireLockAsync("job", cancellation: _timeout.Token);
+        await using var first = await _store.Client.AcquireLockAsync("job", cancellationToken: _timeout.Token);
         putBack();
-        await using var second = await _store.Client.AcquireLockAsync("job", cancellation: _timeout.Token);
+        await using var second = await _store.Client.AcquireLockAsync("job", cancellationToken: _timeout.Token);
         Assert.NotEqual(first.Key, second.Key);
     }
 
     [Fact]
     public async Task A_bump_ends_the_locks_in_the_copy_and_the_next_fence_is_higher()
     {
-        await using var first = await _store.Client.AcquireLockAsync("job", cancellation: _timeout.Token);
+        await using var first = await _store.Client.AcquireLockAsync("job", cancellationToken: _timeout.Token);
         _store.Do<StoreResult>(new BumpRevision(1000) { ExpiresLeases = true });
         await UnsteadyClient.UntilAsync(() => first.Lost.IsCancellationRequested);
-        await using var second = await _store.Client.AcquireLockAsync("job", cancellation: _timeout.Token);
+        await using var second = await _store.Client.AcquireLockAsync("job", cancellationToken: _timeout.Token);
         Assert.Equal(1001, second.Fence);
     }
 

@@ -87,11 +87,11 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
 
     public string[] Keys() => [.. Do<ScanResult>(new Scan(KeyRange.All)).Entries.Select(static entry => entry.Key)];
 
-    public async Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)
+    public async Task<Reply> SendAsync(Command command, CancellationToken cancellationToken = default)
     {
         Sent.Enqueue(command);
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        return cancellation.IsCancellationRequested
+        return cancellationToken.IsCancellationRequested
             ? Replies.Failed(Replies.CancelledUnsent, FailureKind.Cancelled)
             : await Network(command, () => Execute(command));
     }
@@ -118,41 +118,52 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
     }
 
     // What is tested is made of SendAsync alone.
-    Task<ReadOnlyMemory<byte>?> IPaxiClient.GetAsync(string key, CancellationToken cancellation) => throw Unused();
+    Task<ReadOnlyMemory<byte>?> IPaxiClient.GetAsync(string key, CancellationToken cancellationToken) => throw Unused();
 
-    Task<ReadOnlyMemory<byte>?> IPaxiClient.GetAsync(string key, ReadMode mode, CancellationToken cancellation) => throw Unused();
-
-    Task<string?> IPaxiClient.GetStringAsync(string key, CancellationToken cancellation) => throw Unused();
-
-    Task<ReadOnlyMemory<byte>?> IPaxiClient.SetAsync(string key, ReadOnlyMemory<byte> value, CancellationToken cancellation) =>
+    Task<ReadOnlyMemory<byte>?> IPaxiClient.GetAsync(string key, ReadMode mode, CancellationToken cancellationToken) =>
         throw Unused();
 
-    Task<string?> IPaxiClient.SetAsync(string key, string value, CancellationToken cancellation) => throw Unused();
+    Task<string?> IPaxiClient.GetStringAsync(string key, CancellationToken cancellationToken) => throw Unused();
 
-    Task<ReadOnlyMemory<byte>?> IPaxiClient.DeleteAsync(string key, CancellationToken cancellation) => throw Unused();
+    Task<ReadOnlyMemory<byte>?> IPaxiClient.SetAsync(
+        string key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken) =>
+        throw Unused();
+
+    Task<string?> IPaxiClient.SetAsync(string key, string value, CancellationToken cancellationToken) => throw Unused();
+
+    Task<ReadOnlyMemory<byte>?> IPaxiClient.DeleteAsync(string key, CancellationToken cancellationToken) =>
+        throw Unused();
 
     Task<Swap<ReadOnlyMemory<byte>?>> IPaxiClient.CompareAndSetAsync(
-        string key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value, CancellationToken cancellation) => throw Unused();
-
-    Task<Swap<string?>> IPaxiClient.CompareAndSetAsync(string key, string? expected, string value, CancellationToken cancellation) =>
+        string key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value, CancellationToken cancellationToken) =>
         throw Unused();
 
-    Task<IReadOnlyList<Reply>> IPaxiClient.TransactAsync(IReadOnlyList<KeyCommand> commands, CancellationToken cancellation) =>
+    Task<Swap<string?>> IPaxiClient.CompareAndSetAsync(
+        string key, string? expected, string value, CancellationToken cancellationToken) =>
         throw Unused();
 
-    Task<IReadOnlyList<ReadOnlyMemory<byte>>> IPaxiClient.HistoryAsync(string key, CancellationToken cancellation) => throw Unused();
-
-    Task<ReadOnlyMemory<byte>> IPaxiClient.InvokeAsync(ReadOnlyMemory<byte> body, bool isReadOnly, CancellationToken cancellation) =>
+    Task<IReadOnlyList<Reply>> IPaxiClient.TransactAsync(
+        IReadOnlyList<KeyCommand> commands, CancellationToken cancellationToken) =>
         throw Unused();
 
-    Task<Siblings> IPaxiClient.GetSiblingsAsync(string key, CancellationToken cancellation) => throw Unused();
+    Task<IReadOnlyList<ReadOnlyMemory<byte>>> IPaxiClient.HistoryAsync(
+        string key, CancellationToken cancellationToken) => throw Unused();
 
-    Task IPaxiClient.SetAfterAsync(string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellation) =>
+    Task<ReadOnlyMemory<byte>> IPaxiClient.InvokeAsync(
+        ReadOnlyMemory<byte> body, bool isReadOnly, CancellationToken cancellationToken) =>
         throw Unused();
 
-    Task IPaxiClient.SetAfterAsync(string key, string value, string context, CancellationToken cancellation) => throw Unused();
+    Task<Siblings> IPaxiClient.GetSiblingsAsync(string key, CancellationToken cancellationToken) => throw Unused();
 
-    Task IPaxiClient.DeleteAfterAsync(string key, string context, CancellationToken cancellation) => throw Unused();
+    Task IPaxiClient.SetAfterAsync(
+        string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellationToken) =>
+        throw Unused();
+
+    Task IPaxiClient.SetAfterAsync(string key, string value, string context, CancellationToken cancellationToken) =>
+        throw Unused();
+
+    Task IPaxiClient.DeleteAfterAsync(string key, string context, CancellationToken cancellationToken) =>
+        throw Unused();
 
     private static NotSupportedException Unused() => new();
 }

@@ -13,16 +13,16 @@ public static class ReplicaHandleExtensions
     /// <summary>Makes another voter the leader, if this replica is the leader. Takes 5 s at most.</summary>
     /// <param name="replica">The leader. Another replica does not forward the request.</param>
     /// <param name="target">The next leader; null for the best voter that is caught up.</param>
-    /// <param name="cancellation">Ends the wait, but not the transfer.</param>
+    /// <param name="cancellationToken">Ends the wait, but not the transfer.</param>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     public static async Task<TransferResult> TransferLeadershipAsync(
-        this ReplicaHandle replica, ReplicaId? target, CancellationToken cancellation = default)
+        this ReplicaHandle replica, ReplicaId? target, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(replica);
         try
         {
             return await replica.Replica
-                .Ask<TransferResult>(new TransferLeadership(target), s_transferTimeout, cancellation)
+                .Ask<TransferResult>(new TransferLeadership(target), s_transferTimeout, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (AskTimeoutException)
@@ -36,15 +36,15 @@ public static class ReplicaHandleExtensions
     /// replica can be rolled back. It succeeds without a change if there is nothing to finish.
     /// </summary>
     /// <param name="replica">A voter. All other voters must be running this release too.</param>
-    /// <param name="cancellation">Ends the wait, but not the change.</param>
+    /// <param name="cancellationToken">Ends the wait, but not the change.</param>
     /// <returns>Its <see cref="ChangeEnded.Error"/> is null on success. Otherwise the call can be repeated.</returns>
     /// <exception cref="AskTimeoutException">The replica did not answer within a minute.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     public static Task<ChangeEnded> FinishUpgradeAsync(
-        this ReplicaHandle replica, CancellationToken cancellation = default)
+        this ReplicaHandle replica, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(replica);
-        return replica.Replica.Ask<ChangeEnded>(FinishUpgrade.Instance, TimeSpan.FromMinutes(1), cancellation);
+        return replica.Replica.Ask<ChangeEnded>(FinishUpgrade.Instance, TimeSpan.FromMinutes(1), cancellationToken);
     }
 
     /// <summary>
@@ -54,12 +54,12 @@ public static class ReplicaHandleExtensions
     /// shutdown.
     /// </summary>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    public static async Task HandOverAsync(this ReplicaHandle replica, CancellationToken cancellation = default)
+    public static async Task HandOverAsync(this ReplicaHandle replica, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(replica);
         try
         {
-            await replica.Replica.Ask<HandedOver>(HandOver.Instance, HandOver.Timeout, cancellation)
+            await replica.Replica.Ask<HandedOver>(HandOver.Instance, HandOver.Timeout, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (AskTimeoutException)

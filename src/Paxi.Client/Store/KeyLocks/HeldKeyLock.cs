@@ -22,10 +22,10 @@ internal sealed class HeldKeyLock(KeyLockClient locks, LockTenure tenure, HeldLe
 
     public Condition IsHeld => tenure.IsHeld;
 
-    public async Task ProclaimAsync(string value, CancellationToken cancellation = default)
+    public async Task ProclaimAsync(string value, CancellationToken cancellationToken = default)
     {
-        cancellation.ThrowIfCancellationRequested();
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Lost);
+        cancellationToken.ThrowIfCancellationRequested();
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Lost);
         if (Lost.IsCancellationRequested)
         {
             throw Deposed();

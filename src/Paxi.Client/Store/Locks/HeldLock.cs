@@ -66,10 +66,10 @@ internal sealed class HeldLock : IClientLock
     public static StoreRefusedException NotRenewed(string name) => StoreRefusedException.Of(
         StoreFault.NoSuchLease, $"the lease for the lock '{name}' could not be renewed in time");
 
-    public async Task ProclaimAsync(string value, CancellationToken cancellation = default)
+    public async Task ProclaimAsync(string value, CancellationToken cancellationToken = default)
     {
         var put = new Put(Key, Encoding.UTF8.GetBytes(value)) { Lease = _lease.Id };
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Lost);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Lost);
         Reply? unknownOutcome = null;
         try
         {
@@ -107,7 +107,7 @@ internal sealed class HeldLock : IClientLock
             throw new PaxiUnknownOutcomeException(unknownOutcome);
         }
         catch (Exception fault) when (fault is StoreRefusedException { Fault: StoreFault.NoSuchLease }
-            || (fault is OperationCanceledException && !cancellation.IsCancellationRequested))
+            || (fault is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
             throw Deposed();
         }

@@ -39,7 +39,7 @@ public interface ILeadership : IHeldLock
     /// <exception cref="Clients.PaxiUnknownOutcomeException">
     /// The leadership was lost, or the call was cancelled, before an answer arrived.
     /// </exception>
-    Task ProclaimAsync(string value, CancellationToken cancellation = default);
+    Task ProclaimAsync(string value, CancellationToken cancellationToken = default);
 }
 
 /// <summary>The options of a lock or an election.</summary>

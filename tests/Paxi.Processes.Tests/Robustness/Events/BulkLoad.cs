@@ -24,7 +24,7 @@ internal sealed class BulkLoad() : ClusterEvent("bulk load")
         using var timer = new CancellationTokenSource(round.Sandbox.Timeout);
         _locks.AddRange(await Task.WhenAll(Enumerable.Range(0, 2 * LocksPerClient).Select(number =>
             (number % 2 == 0 ? round.Client : round.OtherClient)
-                .AcquireLockAsync(round.Key($"held/{number}"), cancellation: timer.Token))));
+                .AcquireLockAsync(round.Key($"held/{number}"), cancellationToken: timer.Token))));
         _ballot = await ReadBallotAsync(round);
     }
 
