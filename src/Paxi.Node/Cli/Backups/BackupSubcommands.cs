@@ -14,9 +14,6 @@ namespace Paxi.Node.Cli;
 /// </summary>
 internal static class BackupSubcommands
 {
-    private const int WritesAtOnce = 256;
-    private const int BytesAtOnce = 4 << 20;
-
     public static Subcommand Backup(CliContext context)
     {
         var file = Inputs.Text(
@@ -202,8 +199,7 @@ internal static class BackupSubcommands
             preparation.CheckFile(timeToLive);
             var lockFloor = await preparation.BeforeRestoreAsync(call, placement, cancellation);
             var leases = new LeaseImport(call, protocol.HasTotalOrder, timeToLive, cancellation);
-            var atOnce = protocol.KeysAtOnce(WritesAtOnce);
-            return await RestoreAsync(context, call, source, summary, leases, lockFloor, atOnce, cancellation);
+            return await RestoreAsync(context, call, source, summary, leases, lockFloor, preparation, cancellation);
         };
     }
 
@@ -252,12 +248,10 @@ internal static class BackupSubcommands
         });
     }
 
-    /// <summary>
-    /// Writes the file's keys in batches. Ordinary keys use <see cref="Set"/>, which every protocol supports.
-    /// </summary>
+    /// <summary>Writes the file's keys. Ordinary keys use <see cref="Set"/>, which every protocol supports.</summary>
     private static async Task<int> RestoreAsync(
         CliContext context, StoreCall call, ExportSource source, ExportSummary summary, LeaseImport leases,
-        LockFloor? lockFloor, int writesAtOnce, CancellationToken cancellation)
+        LockFloor? lockFloor, RestorePreparation preparation, CancellationToken cancellation)
     {
         var (written, locks) = (0L, new LockImport(SendAsync, lockFloor));
         var markers = new JournalMarkers(context, call, cancellation);
@@ -266,24 +260,13 @@ internal static class BackupSubcommands
             return Stopped(markerFailure);
         }
 
-        try
+        var window = new WriteWindow(summary.Keys, batch => batch.Select(entry => new StartedWrite(WriteAsync(entry))));
+        var stop = await window.WriteAsync(source.Entries());
+        written = window.Done - Skipped();
+        await preparation.FinishAsync(cancellation);
+        if (stop is not null)
         {
-            foreach (var batch in ExportSubcommands.Batches(source.Entries(), writesAtOnce, BytesAtOnce))
-            {
-                var skippedBefore = Skipped();
-                var replies = await Task.WhenAll(batch.Select(WriteAsync));
-                written += replies.Count(static reply => reply.Outcome == Outcome.Done) - (Skipped() - skippedBefore);
-                var worst = replies.Where(static reply => reply.Outcome != Outcome.Done)
-                    .MaxBy(static reply => reply.Outcome == Outcome.Unknown);
-                if (worst is not null)
-                {
-                    return Stopped(worst);
-                }
-            }
-        }
-        catch (Exception problem) when (problem is InvalidDataException or IOException)
-        {
-            return Stopped(Replies.Failed($"the file was verified, but cannot be read again: {problem.Message}"));
+            return Stopped(stop);
         }
 
         if (await markers.RemoveAsync() is { } removalFailure)

@@ -22,10 +22,13 @@ namespace Paxi.Node.Cli;
 internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId, FloorsStatus> reports)
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan s_longestPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>After this time, another voter is asked, because the last may be cut off from the others.</summary>
     private static readonly TimeSpan s_timePerVoter = TimeSpan.FromSeconds(3);
+
+    private long _roundedFloor;
 
     public FloorsStatus? Newest => reports.Values.MaxBy(static status => status.Epoch);
 
@@ -97,15 +100,22 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         var wanted = new RaiseFloors(ClockFloor.RoundUp(ClockFloor.Above(revision, now)), ClockFloor.Above(fence, now));
         var raised = await ConfirmAsync(wanted, timeout ?? s_timeout, cancellation);
         WarnIfAhead(context, Math.Max(revision, fence), now);
-
-        // The floor was rounded up, and no revision may be issued before the clock has reached it.
-        while (!ClockFloor.IsAhead(revision, now)
-            && wanted.Revision - ClockFloor.At(DateTimeOffset.UtcNow) is >= 0 and <= ClockFloor.Step)
-        {
-            await Task.Delay(s_pollInterval, cancellation);
-        }
-
+        _roundedFloor = ClockFloor.IsAhead(revision, now) ? 0 : wanted.Revision;
         return raised;
+    }
+
+    /// <summary>
+    /// Waits for about a second at most, until the clock has passed the floor that <see cref="RaiseAsync"/> rounded
+    /// up. A command must not end earlier, or the next one could choose the same floor.
+    /// </summary>
+    public async Task UntilClockPassesAsync(CancellationToken cancellationToken)
+    {
+        while (_roundedFloor - ClockFloor.At(DateTimeOffset.UtcNow) is >= 0 and <= ClockFloor.Step and var ahead
+            && !cancellationToken.IsCancellationRequested)
+        {
+            await Task.Delay(TimeSpan.FromMicroseconds(ahead) + s_firstPause, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>Warns if a number is so far ahead of the clock that a later restore could reuse numbers.</summary>
@@ -145,6 +155,7 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
     {
         ReplicaId[] voterIds = [.. VoterReports.Select(static voter => voter.Key)];
         string? refusal = null;
+        var pause = s_firstPause;
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < timeout;)
         {
             var first = (int)(clock.Elapsed / s_timePerVoter) % voterIds.Length;
@@ -158,7 +169,8 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
             }
 
             refusal = answer.UnlessDenied().Kind == AnswerKind.Conflict ? answer.Problem : refusal;
-            await Task.Delay(s_pollInterval, cancellation);
+            await Task.Delay(pause, cancellation);
+            pause = pause < s_longestPause ? pause + s_firstPause : pause;
             var current = await ReadAsync(cluster, cancellation);
             if (current.CanRaise && current.VoterReports.All(
                 voter => voter.Value.Revision >= wanted.Revision && voter.Value.Fence >= wanted.Fence))

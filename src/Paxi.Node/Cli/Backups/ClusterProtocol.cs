@@ -16,8 +16,6 @@ namespace Paxi.Node.Cli;
 /// <param name="settings">The cluster's settings; null with a total order, where none of them matters here.</param>
 internal sealed class ClusterProtocol(PaxiSettings? settings)
 {
-    private const int KeysAtOnceWithHomes = 1024;
-
     private readonly IProtocol? _protocol = settings is null ? null : KnownProtocols.Named(settings.Algorithm);
 
     public static ClusterProtocol TotalOrder { get; } = new(null);
@@ -88,12 +86,6 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
     public static async Task<bool> HasRevisionsOffAsync(
         StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>
         (await DescribeAsync(call, cluster, cancellation)).AreRevisionsOff;
-
-    /// <summary>
-    /// How many keys to write at once. A key with a home zone is created there, which can take several times as long.
-    /// </summary>
-    public int KeysAtOnce(int withoutHomes) =>
-        settings is not null && HomeZones.Read(settings.Section).Zones.Count > 0 ? KeysAtOnceWithHomes : withoutHomes;
 
     /// <summary>The cluster is asked first, because a client works with any algorithm in its file.</summary>
     private static async Task<ClusterProtocol> DescribeAsync(

@@ -7,9 +7,6 @@ namespace Paxi.Node.Cli;
 /// <summary><c>export</c>, and what the subcommands that read its files share.</summary>
 internal static class ExportSubcommands
 {
-    public const int KeysOfBatch = 128;
-    private const int BytesOfBatch = 512 << 10;
-
     public static Subcommand Export(CliContext context)
     {
         var file = Inputs.OptionalText("FILE", "the file to write, or - for standard output (default: -)");
@@ -70,29 +67,4 @@ internal static class ExportSubcommands
         problem is TemporaryFileException ? problem.Message
             : path.Length == 0 ? "FILE must not be empty"
             : $"{(path == "-" ? "standard input" : ValueText.Escape(path))}: {Files.Reason(problem)}");
-
-    /// <summary>Keeps only a key's last line in each batch, because a transaction cannot write a key twice.</summary>
-    public static IEnumerable<ExportedKey[]> Batches(
-        IEnumerable<ExportedKey> entries, int maxKeys = KeysOfBatch, int maxBytes = BytesOfBatch)
-    {
-        var batch = new OrderedDictionary<string, ExportedKey>(StringComparer.Ordinal);
-        var bytes = 0;
-        foreach (var entry in entries)
-        {
-            if (batch.Count == maxKeys || (batch.Count > 0 && bytes + entry.Value.Length > maxBytes))
-            {
-                yield return [.. batch.Values];
-                batch.Clear();
-                bytes = 0;
-            }
-
-            batch[entry.Key] = entry;
-            bytes += entry.Value.Length;
-        }
-
-        if (batch.Count > 0)
-        {
-            yield return [.. batch.Values];
-        }
-    }
 }

@@ -35,6 +35,7 @@ internal sealed class FloorBump(
         {
             var raised = await floors.RaiseAsync(context, known, known, call.Timeout, cancellation);
             isRaised = true;
+            await floors.UntilClockPassesAsync(cancellation);
             await RaiseLocksAsync(new LockFloor(raised.Fence));
             var keys = protocol.AreRevisionsOff
                 ? "store.revisions is off, so only keys that have revisions"

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
@@ -87,36 +88,31 @@ internal static class ImportSubcommand
             }
 
             // In a cluster that is in use, the lock's holder still has this key, or has released it.
-            Task<Reply> WriteLeasedAsync(ExportedKey entry) =>
-                entry.IsOfLock && !preparation.IsIntoNewCluster
-                    ? Task.FromResult(locks.Skip())
-                    : leases.WriteAsync(entry);
+            Task<Reply> WriteAloneAsync(ExportedKey entry) => entry switch
+            {
+                { IsLeased: true, IsOfLock: true } when !preparation.IsIntoNewCluster => Task.FromResult(locks.Skip()),
+                { IsLeased: true } => leases.WriteAsync(entry),
+                _ when LockImport.Takes(entry) => locks.WriteAsync(entry),
+                _ => SendAsync(OffsetImport.CommandFor(entry, DateTimeOffset.UtcNow)),
+            };
+
+            bool IsOrdinary(ExportedKey entry) =>
+                !entry.IsLeased && !LockImport.Takes(entry) && (hasNoOrder || !OffsetImport.Takes(entry));
 
             // Without a total order, a transaction moves its keys to one owner, and cannot span placement rules.
-            var keysInCommand = hasNoOrder ? 1 : ExportSubcommands.KeysOfBatch;
-            bool IsOffset(ExportedKey entry) => !hasNoOrder && OffsetImport.Takes(entry) && !LockImport.Takes(entry);
-            var keysAtOnce = protocol.KeysAtOnce(ExportSubcommands.KeysOfBatch);
-            foreach (var batch in ExportSubcommands.Batches(source.Entries(), keysAtOnce))
+            var keysInCommand = hasNoOrder ? 1 : WriteWindow.KeysPerBatch;
+            var window = new WriteWindow(summary.Keys, batch =>
+            [
+                .. batch.Where(IsOrdinary).Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
+                    .Select(puts => new StartedWrite(SendAsync(new Conditional([], puts, [])), puts.Length)),
+                .. batch.Where(entry => !IsOrdinary(entry)).Select(entry => new StartedWrite(WriteAloneAsync(entry))),
+            ]);
+            var stop = await window.WriteAsync(source.Entries());
+            written = window.Done - Skipped();
+            await preparation.FinishAsync(cancellation);
+            if (stop is not null)
             {
-                var skippedBefore = Skipped();
-                var unleased = Array.FindAll(batch, static entry => !entry.IsLeased);
-                Task[] writes =
-                [
-                    .. unleased.Where(entry => !LockImport.Takes(entry) && !IsOffset(entry))
-                        .Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
-                        .Select(puts => call.DoAsync<ConditionalResult>(new Conditional([], puts, []))),
-                    .. unleased.Where(LockImport.Takes).Select(entry => RequireAsync(locks.WriteAsync(entry))),
-                    .. batch.Where(static entry => entry.IsLeased).Select(WriteLeasedAsync).Select(RequireAsync),
-                    .. unleased.Where(IsOffset).Select(entry =>
-                        call.DoAsync<ConditionalResult>(OffsetImport.CommandFor(entry, DateTimeOffset.UtcNow))),
-                ];
-                var all = Task.WhenAll(writes);
-                await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-                // An unknown outcome is reported before a failure.
-                await (writes.FirstOrDefault(static write =>
-                    write.Exception?.InnerException is PaxiUnknownOutcomeException) ?? all);
-                written += batch.Length - (Skipped() - skippedBefore);
+                throw StoreClient.Fault(stop);
             }
 
             if (await markers.RemoveAsync() is { } removalFailure)
@@ -130,14 +126,13 @@ internal static class ImportSubcommand
                 ? $"{fault.Reply.Error}; paxi restore writes such a file into any protocol"
                 : fault.Reply.Error);
         }
-        catch (Exception problem) when (problem is InvalidDataException or IOException)
-        {
-            return Stopped(Outcome.Failed, $"the file was verified, but cannot be read again: {problem.Message}");
-        }
 
         return call.Done($"imported {written}{leases.Summary}{locks.Summary}", WriteCounts);
 
         long Skipped() => (locks?.Skipped ?? 0) + (leases?.Skipped ?? 0);
+
+        Task<Reply> SendAsync(Conditional command) =>
+            call.Client.SendAsync(command with { Timeout = call.Timeout, Mode = ReadMode.Log }, cancellation);
 
         int Stopped(Outcome outcome, string? error) =>
             call.Stopped(outcome, written, $"{summary.Keys} keys", error, WriteCounts);
@@ -148,14 +143,6 @@ internal static class ImportSubcommand
             json.WriteNumber("leased", summary.Leased);
             json.WriteNumber("locks", locks?.Skipped ?? 0);
             json.WriteNumber("skipped", Skipped());
-        }
-    }
-
-    private static async Task RequireAsync(Task<Reply> write)
-    {
-        if (await write is { Outcome: not Outcome.Done } reply)
-        {
-            throw StoreClient.Fault(reply);
         }
     }
 }

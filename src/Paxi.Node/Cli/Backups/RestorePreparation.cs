@@ -18,6 +18,8 @@ namespace Paxi.Node.Cli;
 internal sealed class RestorePreparation(
     CliContext context, IClusterAccess cluster, ClusterProtocol protocol, ExportSummary summary, ExportNeeds needs)
 {
+    private ClusterFloors? _floors;
+
     /// <summary>Whether <see cref="BeforeImportAsync"/> has found a new, empty cluster, as for a restore.</summary>
     public bool IsIntoNewCluster { get; private set; }
 
@@ -63,11 +65,11 @@ internal sealed class RestorePreparation(
         StoreCall call, SavedPlacement? placement, CancellationToken cancellation)
     {
         await CheckQuotaAsync(cancellation);
-        var floors = await ReadFloorsAsync(cancellation);
-        placement?.ReportDifferences(context.Error, floors?.Newest?.Placement?.ToPlacement());
+        _floors = await ReadFloorsAsync(cancellation);
+        placement?.ReportDifferences(context.Error, _floors?.Newest?.Placement?.ToPlacement());
         if (!protocol.HasTotalOrder)
         {
-            return await RaiseFloorsAsync(call, floors, cancellation);
+            return await RaiseFloorsAsync(call, _floors, cancellation);
         }
 
         await BumpRevisionAsync(call, cancellation);
@@ -105,6 +107,10 @@ internal sealed class RestorePreparation(
 
         return protocol.HasTotalOrder ? null : LockFloorFromClock();
     }
+
+    /// <summary>Call this after the writes, during which the clock usually passes the raised floor.</summary>
+    public Task FinishAsync(CancellationToken cancellationToken) =>
+        _floors?.UntilClockPassesAsync(cancellationToken) ?? Task.CompletedTask;
 
     private async Task<(bool IsNew, bool IsBehind)> CompareRevisionAsync(StoreCall call, CancellationToken cancellation)
     {

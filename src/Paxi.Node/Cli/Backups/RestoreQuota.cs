@@ -22,7 +22,6 @@ internal static class RestoreQuota
 
     // A replica admits a write only if it has this much more room, and the last writes are in flight together.
     private const int AdmissionBytes = 256;
-    private const int WritesInFlight = 256;
 
     /// <returns>The quota in bytes; null for a protocol whose needs are not known here.</returns>
     public static long? NeededBy(ExportNeeds file, ClusterProtocol protocol)
@@ -65,5 +64,5 @@ internal static class RestoreQuota
     }
 
     private static long OverheadOf(long keys) =>
-        (keys * StoreUsage.KeyOverheadBytes) + (Math.Min(keys, WritesInFlight) * AdmissionBytes);
+        (keys * StoreUsage.KeyOverheadBytes) + (Math.Min(keys, WriteWindow.FinalKeys) * AdmissionBytes);
 }
