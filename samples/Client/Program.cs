@@ -5,7 +5,6 @@ await using var paxi = PaxiClient.Connect(args.FirstOrDefault() ?? "localhost:41
 
 await paxi.SetAsync("42", "hello");
 var swap = await paxi.CompareAndSetAsync("42", expected: "hello", "world");
-await paxi.TransactAsync([new Get("42"), new Delete("43")]);             // at one instant
 Console.WriteLine($"{swap.Swapped} {await paxi.GetStringAsync("42")}");  // True world
 
 // Underneath is an actor, for the Ask pattern.

@@ -1,7 +1,18 @@
+using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
 await using var paxi = PaxiClient.Connect(args.FirstOrDefault() ?? "localhost:4111");
+
+await paxi.SetAsync("accounts/ann", "100");
+var paid = await paxi.UpdateAsync(["accounts/ann", "accounts/bob"], entries =>
+{
+    var ann = int.Parse(entries["accounts/ann"]?.Text ?? "0", CultureInfo.InvariantCulture);
+    var bob = int.Parse(entries["accounts/bob"]?.Text ?? "0", CultureInfo.InvariantCulture);
+    return ann < 30 ? [] : [new Put("accounts/ann", $"{ann - 30}"), new Put("accounts/bob", $"{bob + 30}")];
+});
+Console.WriteLine($"{paid} {await paxi.GetStringAsync("accounts/ann")}");  // True 70
+await paxi.DeleteAsync("accounts/bob");
 
 await paxi.SetAsync("config/colour", "red");
 await foreach (var entry in paxi.ScanAsync("config/"))
@@ -12,10 +23,10 @@ await foreach (var entry in paxi.ScanAsync("config/"))
 var colour = await paxi.GetEntryAsync("config/colour");
 var result = await paxi.TransactIfAsync(
     when: [Condition.ModifiedAt("config/colour", colour!.ModRevision)],
-    then: [new Put("config/colour", "green"u8.ToArray()), new DeleteRange(KeyRange.Prefix("drafts/"))]);
+    then: [new Put("config/colour", "green"u8.ToArray()), new DeleteRange(KeyRange.Of("drafts/colour"))]);
 Console.WriteLine(result.Succeeded);  // False if somebody wrote in between
 
-await foreach (var change in paxi.WatchAsync("config/", fromRevision: colour.ModRevision + 1))
+await foreach (var change in paxi.WatchAsync(KeyRange.Of("config/colour"), fromRevision: colour.ModRevision + 1))
 {
     Console.WriteLine($"{change.Key} is now {change.Entry?.Text ?? "absent"}");
     break;  // It goes on until the loop is left or cancelled.
@@ -41,9 +52,9 @@ await using (var leadership = await paxi.ElectAsync("scheduler", "starting"))
     await WorkAsync(leadership.Lost);
 }
 
-var entries = Enumerable.Range(1, 500).ToDictionary(number => $"products/{number}", number => $"Product {number}");
+var products = Enumerable.Range(1, 500).ToDictionary(number => $"products/{number}", number => $"Product {number}");
 var options = new ParallelOptions { MaxDegreeOfParallelism = 256 };
-await Parallel.ForEachAsync(entries, options, async (entry, cancellation) =>
-    await paxi.SetAsync(entry.Key, entry.Value, cancellation));
+await Parallel.ForEachAsync(products, options, async (entry, cancellationToken) =>
+    await paxi.SetAsync(entry.Key, entry.Value, cancellationToken));
 
-static Task WorkAsync(CancellationToken cancellation) => Task.Delay(100, cancellation);
+static Task WorkAsync(CancellationToken cancellationToken) => Task.Delay(100, cancellationToken);

@@ -3,6 +3,8 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
+using Paxi.Protocols;
+using Paxi.TestKit;
 using Xunit;
 
 namespace Paxi.Compatibility.Tests;
@@ -72,6 +74,21 @@ public sealed class ProgramTests
             compiled.Exists(source => source.Contains(block, StringComparison.Ordinal)), $"Not compiled:\n{block}"));
     }
 
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    public async Task The_examples_of_coordination_run_to_their_end(string protocol)
+    {
+        const string file = "samples/Coordination/Program.cs";
+        using var image = new MemoryStream();
+        Assert.True(Compile([Parse(Read(Present, file), file)]).Emit(image).Success);
+        var main = Assembly.Load(image.ToArray()).EntryPoint!.CreateDelegate<Action<string[]>>();
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(protocol));
+
+        await Task.Run(() => main([$"{replica.Address},timeout=60s"])).WaitAsync(TimeSpan.FromMinutes(3));
+        Assert.Equal("done", await replica.Client.GetStringAsync("report"));
+    }
+
     [Fact]
     public void A_program_that_uses_an_internal_type_does_not_compile() => Assert.Contains(
         "CS0122", Assert.Single(Errors([Parse("class C { Paxi.Protocols.Abd.AbdProtocol? _abd; }", "C.cs")])));
@@ -95,15 +112,16 @@ public sealed class ProgramTests
         _ => file.StartsWith(ProtocolSamples, StringComparison.Ordinal) ? ProtocolSamples : null,
     };
 
-    private static IEnumerable<string> Errors(SyntaxTree[] trees)
+    private static IEnumerable<string> Errors(SyntaxTree[] trees) => Compile(trees).GetDiagnostics()
+        .Where(static found => found.Severity == DiagnosticSeverity.Error)
+        .Select(static error => $"{error}");
+
+    private static CSharpCompilation Compile(SyntaxTree[] trees)
     {
         var isProgram = trees.Any(static tree => Path.GetFileName(tree.FilePath) == "Program.cs");
         var options = new CSharpCompilationOptions(
             isProgram ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary);
-        return CSharpCompilation.Create("Application", [Parse(Usings, ""), .. trees], s_references, options)
-            .GetDiagnostics()
-            .Where(static found => found.Severity == DiagnosticSeverity.Error)
-            .Select(static error => $"{error}");
+        return CSharpCompilation.Create("Application", [Parse(Usings, ""), .. trees], s_references, options);
     }
 
     private static string Read(string revision, string file) => revision == Present

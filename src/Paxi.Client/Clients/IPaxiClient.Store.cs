@@ -87,6 +87,28 @@ public partial interface IPaxiClient
         StoreClient.Of(this).DoAsync<ConditionalResult>(
             new Conditional(when, then, otherwise ?? []), cancellationToken);
 
+    /// <summary>
+    /// Reads keys at one instant, calls <paramref name="update"/>, and executes the operations that it returns if none
+    /// of those keys has changed. Otherwise it starts again after a random pause, until the client's timeout.
+    /// </summary>
+    /// <param name="keys">The keys to read. The operations may also write other keys.</param>
+    /// <param name="update">
+    /// Gets the entry of each key, or null if it is absent. It may run several times, so it must have no other effects.
+    /// If it throws, nothing is written, and the caller gets that exception.
+    /// </param>
+    /// <returns>True if the operations were executed, and false if <paramref name="update"/> returned none.</returns>
+    /// <exception cref="PaxiFailedException">
+    /// Nothing was written, for example because other writes changed the keys until the timeout.
+    /// </exception>
+    /// <exception cref="PaxiUnknownOutcomeException">
+    /// The operations may have been executed, or may be executed later. The update is not repeated.
+    /// </exception>
+    Task<bool> UpdateAsync(
+        IReadOnlyList<string> keys,
+        Func<IReadOnlyDictionary<string, StoreEntry?>, IReadOnlyList<StoreOperation>> update,
+        CancellationToken cancellationToken = default) =>
+        OptimisticUpdate.RunAsync(StoreClient.Of(this), keys, update, cancellationToken);
+
     /// <summary>Reports every change in a range exactly once and in order, across outages and leader changes.</summary>
     /// <remarks>
     /// In per-object protocols the order holds for each key, and changes may be left out

@@ -7,7 +7,7 @@ namespace Paxi.Actors.Clients;
 /// Values are bytes, and the string overloads use UTF-8.
 /// </summary>
 /// <remarks>
-/// Start with <c>GetAsync</c>, <c>SetAsync</c>, <c>DeleteAsync</c> and <c>CompareAndSetAsync</c>. For more, choose:
+/// Start with <c>GetAsync</c>, <c>SetAsync</c>, <c>DeleteAsync</c> and <see cref="UpdateAsync"/>. For more, choose:
 /// <list type="bullet">
 /// <item><c>PutAsync</c> to write a key that expires, or to learn the revision of a write.</item>
 /// <item><see cref="GetEntryAsync"/> to read the revision or the lease of a key.</item>
@@ -81,8 +81,8 @@ public partial interface IPaxiClient
         string key, string? expected, string value, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Executes all commands atomically and in order, and returns the reply to each. A <see cref="CompareAndSet"/> that
-    /// does not match does not stop the other commands. For that, use <see cref="TransactIfAsync"/>.
+    /// Executes all commands atomically and in order, and returns the reply to each. A <see cref="CompareAndSet"/> must
+    /// be the only write. For writes that depend on a comparison, use <see cref="UpdateAsync"/>.
     /// </summary>
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)" path="/exception"/>
     Task<IReadOnlyList<Reply>> TransactAsync(

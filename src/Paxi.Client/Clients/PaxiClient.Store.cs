@@ -74,6 +74,13 @@ public sealed partial class PaxiClient
         Store.DoAsync<ConditionalResult>(new Conditional(when, then, otherwise ?? []), cancellationToken);
 
     /// <inheritdoc/>
+    public Task<bool> UpdateAsync(
+        IReadOnlyList<string> keys,
+        Func<IReadOnlyDictionary<string, StoreEntry?>, IReadOnlyList<StoreOperation>> update,
+        CancellationToken cancellationToken = default) =>
+        OptimisticUpdate.RunAsync(Store, keys, update, cancellationToken);
+
+    /// <inheritdoc/>
     public IAsyncEnumerable<KeyChange> WatchAsync(
         KeyRange range, long fromRevision = 0, CancellationToken cancellationToken = default) =>
         Store.Watches.ChangesAsync(range, fromRevision, cancellationToken);

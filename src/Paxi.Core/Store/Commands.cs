@@ -74,10 +74,17 @@ public sealed record GetHistory(string Key) : KeyCommand(Key);
 
 /// <summary>
 /// Executes get, set, delete and compare-and-set commands atomically and in order. Each command sees the writes of the
-/// earlier ones. A compare-and-set that does not match reports this in its own reply, and the other commands are still
-/// executed. To make several writes depend on a comparison, use <see cref="Conditional"/>.
+/// earlier ones. A compare-and-set must be the only write, or the transaction fails as invalid. To make several writes
+/// depend on a comparison, use <see cref="Conditional"/>.
 /// </summary>
-public sealed record Transact(IReadOnlyList<KeyCommand> Commands) : Command;
+public sealed record Transact(IReadOnlyList<KeyCommand> Commands) : Command
+{
+    /// <summary>
+    /// Whether a compare-and-set may stand beside other writes, which are executed even if it does not match. Stored
+    /// logs contain such transactions, so the simulator sends them to check how replicas execute them.
+    /// </summary>
+    internal bool MayApplyInPart { get; init; }
+}
 
 /// <summary>
 /// A command for a custom state machine, in the encoding of that state machine. The result is in

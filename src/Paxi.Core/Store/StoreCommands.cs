@@ -30,6 +30,9 @@ public abstract record StoreCommand : Command
     /// <summary>Whether the caller sends another command at once, which the client puts into the same block.</summary>
     internal bool IsFollowed { get; init; }
 
+    /// <summary>The time that earlier attempts of the caller have used, which counts toward the timeout.</summary>
+    internal TimeSpan TimeSpent { get; init; }
+
     /// <summary>If set, the command may use only leases whose keys are all in these ranges.</summary>
     internal RangeSet? LeaseScope { get; init; }
 

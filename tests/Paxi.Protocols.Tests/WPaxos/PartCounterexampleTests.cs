@@ -31,7 +31,8 @@ public sealed class PartCounterexampleTests
         {
             cluster.IsLost = static message => message.Topic == Topic.Votes;
             cluster.Begin("1.1", new Set("b", "2"));
-            cluster.Begin("1.1", new Transact([new Set("a", "3"), new CompareAndSet("b", "1", "3")]));
+            cluster.Begin(
+                "1.1", new Transact([new Set("a", "3"), new CompareAndSet("b", "1", "3")]) { MayApplyInPart = true });
             cluster.Heal();
             cluster.Pass(1);
             return cluster.Read("1.1", "b");

@@ -271,6 +271,13 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
         }
 
         command.Accept(_settings, now);
+        if (command.Deadline <= now)
+        {
+            _outcomeCounts[(int)Outcome.Failed]++;
+            command.End(Replies.Failed($"{Cause.TimedOut.Text} before it was sent", FailureKind.TimedOut));
+            return;
+        }
+
         var session = SessionOf(ClientLane.Ordinary, command.Mode);
 
         // The commands that fill the client may be waiting for this one to enable revisions.

@@ -183,7 +183,8 @@ internal sealed class PendingCommand
         Mode = isReadOnly ? Command!.Mode ?? settings.ReadMode : ReadMode.Log;
         IsRead = isReadOnly && (Mode != ReadMode.Log || Command is not Invoke);
         IsHeld = Mode == ReadMode.Any && Command is ReadChanges read && WatchHold.ChannelOf(read) is not null;
-        Deadline = now + TimeoutTicks(settings) + (IsHeld ? WatchHold.MaxDuration.Ticks : 0);
+        var start = Command is StoreCommand retried ? now - retried.TimeSpent.Ticks : now;
+        Deadline = start + TimeoutTicks(settings) + (IsHeld ? WatchHold.MaxDuration.Ticks : 0);
     }
 
     /// <summary>Whether at most a tenth of its timeout is left.</summary>
@@ -231,6 +232,13 @@ internal sealed class PendingCommand
             throw new InvalidCommandException($"{(byte)mode} is not a read mode");
         }
 
+        if (command is Transact { MayApplyInPart: false } transaction && HasSwapBesideWrite(transaction.Commands))
+        {
+            throw new InvalidCommandException(
+                "a compare-and-set must be the only write of a Transact, because a mismatch would not stop the other "
+                + "writes; use UpdateAsync, TransactIfAsync or a Conditional");
+        }
+
         var writer = s_writer ??= new WireWriter();
         writer.Clear();
         if (StoreRequest.IsNeededBy(command))
@@ -251,4 +259,8 @@ internal sealed class PendingCommand
 
         return writer.ToArray();
     }
+
+    private static bool HasSwapBesideWrite(IReadOnlyList<KeyCommand> commands) =>
+        commands.Any(static command => command is CompareAndSet)
+        && commands.Count(static command => !KeyValueCodec.IsReadOnly(command)) > 1;
 }

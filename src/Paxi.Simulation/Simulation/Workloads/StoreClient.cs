@@ -122,12 +122,15 @@ internal abstract class StoreClient(StoreContext context, SimulatedClient client
 
     /// <summary>A plain command, which works without revisions.</summary>
     protected Command Plain() =>
-        Happens(15) ? new Transact([.. Enumerable.Range(0, 2 + random.Next(3)).Select(_ => RandomKeyCommand())])
+        Happens(15) ? RandomTransaction()
             : RandomKeyCommand() is var part && part is Get ? part with { Mode = Mode() }
             : part;
 
     /// <summary>The value that it last read or wrote; null if the key was absent.</summary>
     protected ReadOnlyMemory<byte>? ValueOf(string key) => _values.GetValueOrDefault(key);
+
+    private Transact RandomTransaction() =>
+        new([.. Enumerable.Range(0, 2 + random.Next(3)).Select(_ => RandomKeyCommand())]) { MayApplyInPart = true };
 
     private KeyCommand RandomKeyCommand()
     {

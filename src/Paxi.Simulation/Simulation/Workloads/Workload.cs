@@ -342,7 +342,10 @@ internal sealed class WorkloadClient : IRunClient
 
             // The client might refuse a transaction with more than one of the largest values, so that one only reads.
             var isTooLarge = parts.Sum(BytesOf) > KeyValueStore.MaxValueBytes * 3 / 2;
-            return new Transact([.. parts.Select(part => isTooLarge ? new Get(part.Key) : part)]);
+            return new Transact([.. parts.Select(part => isTooLarge ? new Get(part.Key) : part)])
+            {
+                MayApplyInPart = true,
+            };
         }
 
         if ((kind -= _workload.Deletes) < 0)
