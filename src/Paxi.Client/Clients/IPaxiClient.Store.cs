@@ -63,9 +63,17 @@ public partial interface IPaxiClient
     Task<PutResult> PutAsync(Put put, CancellationToken cancellationToken = default) =>
         StoreClient.Of(this).DoAsync<PutResult>(put, cancellationToken);
 
-    /// <summary>Deletes all keys of a range in one revision.</summary>
+    /// <summary>Deletes all keys of a range. With a total order, it does so atomically, in one revision.</summary>
+    /// <remarks>
+    /// Without a total order, as on <c>wpaxos</c>, it scans the range and deletes each key separately. That needs
+    /// permission to read, and a key that is written meanwhile may remain.
+    /// </remarks>
+    /// <exception cref="PaxiFailedException">Nothing was deleted.</exception>
+    /// <exception cref="PaxiUnknownOutcomeException">
+    /// Keys may have been deleted, or the delete stopped partway. Call it again to delete the rest.
+    /// </exception>
     Task<DeleteResult> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
-        StoreClient.Of(this).DoAsync<DeleteResult>(new DeleteRange(range), cancellationToken);
+        StoreClient.Of(this).DeleteRangeAsync(range, cancellationToken);
 
     /// <summary>
     /// Waits for <see cref="Compact.Grace"/>, then discards the history before the given revision. A watch that has not

@@ -59,7 +59,7 @@ public sealed partial class PaxiClient
 
     /// <inheritdoc/>
     public Task<DeleteResult> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
-        Store.DoAsync<DeleteResult>(new DeleteRange(range), cancellationToken);
+        Store.DeleteRangeAsync(range, cancellationToken);
 
     /// <inheritdoc/>
     public Task CompactAsync(long revision, CancellationToken cancellationToken = default) =>

@@ -8,12 +8,15 @@ namespace Paxi.Actors.Store;
 /// </summary>
 internal sealed class StoreClient : StoreClientBase
 {
+    private readonly Func<Command, CancellationToken, Task<Reply>> _send;
     private volatile bool _hasSeenRevisions;
     private long _watchAnsweredAt;
+    private int _runningDeletes;
 
     public StoreClient(Func<Command, CancellationToken, Task<Reply>> send, TimeProvider time)
         : base(time)
     {
+        _send = send;
         Watches = new WatchManager(this);
         Leases = new LeaseManager(this);
         KeyLeases = new SingleKeyLeases(this, Leases, send);
@@ -33,6 +36,9 @@ internal sealed class StoreClient : StoreClientBase
 
     /// <summary>When a replica last answered a read of any watch, in ticks of <c>Now</c>.</summary>
     public long WatchAnsweredAt => Volatile.Read(ref _watchAnsweredAt);
+
+    /// <summary>How many instances of <see cref="KeyByKeyDelete"/> are running.</summary>
+    public int RunningDeletes => Volatile.Read(ref _runningDeletes);
 
     protected override bool HasSeenRevisions => _hasSeenRevisions;
 
@@ -65,8 +71,32 @@ internal sealed class StoreClient : StoreClientBase
         return reply;
     }
 
+    /// <summary>Sends any command that uses no lease, as it is.</summary>
+    public Task<Reply> SendCommandAsync(Command command, CancellationToken cancellationToken) =>
+        _send(command, cancellationToken);
+
     public Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellation) =>
         Ranges.PageAsync(scan, cancellation);
+
+    public void CountDeletes(int change) => Interlocked.Add(ref _runningDeletes, change);
+
+    public async Task<DeleteResult> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken)
+    {
+        var command = new DeleteRange(range);
+        var reply = await SendAsync(command, cancellationToken).ConfigureAwait(false);
+        if (range.IsSingle || reply.Store is not StoreRefusal { Fault: StoreFault.NoOrder })
+        {
+            return reply.Store as DeleteResult ?? throw ExceptionFor(command, reply, cancellationToken);
+        }
+
+        var deletion = await new KeyByKeyDelete(this, range).RunAsync(cancellationToken).ConfigureAwait(false);
+        return deletion.Stop switch
+        {
+            null => new DeleteResult(deletion.Deleted, []),
+            var stop when deletion.HasFailed => throw ExceptionFor(command, stop, cancellationToken),
+            var stop => throw Fault(Replies.Unknown(deletion.PartialError, stop.FailureKind)),
+        };
+    }
 
     public async Task CompactAsync(long revision, CancellationToken cancellation)
     {

@@ -12,8 +12,6 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
     /// <summary>Enough for the largest command in base64.</summary>
     private const int MaxTransactionBytes = 2 * StoreLimits.PageBytes;
 
-    private const int DeletesAtOnce = 64;
-
     /// <summary>Any other status would tell the caller that the transaction had no effect.</summary>
     private static readonly Problem ResultsDropped = new(StatusCodes.Status504GatewayTimeout, FailureKind.Overloaded,
         "a branch of the transaction was executed, but the replica has no memory for its results; read the keys again");
@@ -104,38 +102,22 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
     /// <summary>Without a total order, no command deletes a range, so this scans it and deletes each key.</summary>
     private async Task<long> DeleteEachAsync(ApiRequest request, KeyRange range)
     {
-        KeyRange? guard = request.Handle() is { } handle ? locks.IsHeld(handle)[0].Range : null;
-        if (guard is not null)
+        var guard = request.Handle() is { } handle ? locks.IsHeld(handle) : [];
+        if (guard is not [])
         {
-            // A lost lock is an error even if the range has no keys.
+            // A lost lock is an error even if the range has no keys. This also authorizes the guard.
             await ExecuteAsync(request, new([], [], []));
         }
 
-        var (deleted, batchSize) = (0L, 1);
-        var scan = new Scan(range) { KeysOnly = true };
-        try
+        var deletion = await new KeyByKeyDelete(store, range) { Guard = guard }.RunAsync(request.Aborted);
+        return deletion.Stop switch
         {
-            // The first key goes alone, so that a request that is refused for every key certainly has no effect.
-            for (var hasMore = true; hasMore; batchSize = DeletesAtOnce)
-            {
-                var page = await store.ScanPageAsync(scan with { Limit = batchSize }, request.Aborted);
-                var deletes = page.Entries.Select(static entry => KeyRange.Of(entry.Key))
-                    .Where(key => key != guard).Select(key => DeleteRangeAsync(request, key));
-                deleted += (await Task.WhenAll(deletes)).Sum();
-                hasMore = page.HasMore;
-                scan = hasMore ? scan with { Range = range.After(page.Entries[^1].Key) } : scan;
-            }
-
-            // The other deletes need the record of the lock, so it goes last.
-            return guard is { } record && range.Contains(record.Start.Span)
-                ? deleted + await DeleteRangeAsync(request, record)
-                : deleted;
-        }
-        catch (Exception fault) when (batchSize > 1 && fault is PaxiException or ApiException)
-        {
-            throw new ApiException(StatusCodes.Status504GatewayTimeout,
-                $"at least {deleted} keys were deleted, and others may remain: {fault.Message}");
-        }
+            null => deletion.Deleted,
+            _ when !deletion.HasFailed =>
+                throw new ApiException(StatusCodes.Status504GatewayTimeout, deletion.PartialError),
+            var stop when stop == KeyByKeyDelete.GuardFailed => throw ApiException.LockLost(),
+            var stop => throw StoreClientBase.Fault(stop),
+        };
     }
 
     /// <returns>The time to live, or zero if the lease has ended.</returns>

@@ -31,7 +31,7 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
         }
         catch (PaxiException fault) when (fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
         {
-            return await new KeyByKeyDelete(context, call).RunAsync(range);
+            return await KeyByKeyAsync(range);
         }
 
         return call.Done($"deleted {_deleted}", Write);
@@ -77,6 +77,33 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
         }
 
         return call.Done($"deleted {_deleted}", Write);
+    }
+
+    private async Task<int> KeyByKeyAsync(KeyRange range)
+    {
+        var hasBegun = false;
+        var deletion = await call.DeleteKeyByKeyAsync(range, ReportProgress);
+        _deleted = deletion.Deleted;
+        return deletion.Stop switch
+        {
+            null => call.Done($"deleted {_deleted}", Write),
+            var stop when !hasBegun => call.NotDone(stop),
+            var stop => call.Stopped(
+                stop.Outcome, _deleted, "the keys", $"{stop.Error}; run it again to delete the rest", Write),
+        };
+
+        void ReportProgress(long deleted)
+        {
+            if (!hasBegun)
+            {
+                hasBegun = true;
+                context.Error.WriteLine("this protocol deletes the keys one by one, not atomically");
+            }
+            else if (deleted > 0)
+            {
+                context.Error.WriteLine($"deleted {deleted} keys so far");
+            }
+        }
     }
 
     private async Task DeleteAsync(KeyRange range)

@@ -111,6 +111,11 @@ internal sealed class StoreCall
     public Task<Reply> SendAsync(KeyCommand command) =>
         Client.SendAsync(command with { Timeout = Timeout }, _cancellation);
 
+    /// <summary>Deletes a range where the protocol has no total order; the caller reports the outcome.</summary>
+    public Task<RangeDeletion> DeleteKeyByKeyAsync(KeyRange range, Action<long> onPage) =>
+        new KeyByKeyDelete(StoreClient.Of(Client), range) { Timeout = Timeout, OnPage = onPage }
+            .RunAsync(_cancellation);
+
     /// <summary>Prints the text, or with <c>--json</c> the object.</summary>
     /// <param name="text">Null for none.</param>
     public int Done(string? text, Action<Utf8JsonWriter> members)

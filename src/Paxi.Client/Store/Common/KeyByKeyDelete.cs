@@ -1,0 +1,172 @@
+using Paxi.Actors.Clients;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// Deletes a range where the protocol has no total order, which is not atomic. It scans the range, and keeps a window
+/// of single-key deletes in flight while it reads the next page. An instance runs once.
+/// </summary>
+internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
+{
+    /// <summary>Why the delete stops if its <see cref="Guard"/> does not hold.</summary>
+    public static readonly Reply GuardFailed =
+        Replies.Failed("the lock is no longer held", FailureKind.FailedPrecondition);
+
+    /// <summary>
+    /// The range deletes of one client share this limit, which leaves half of its default window to other commands.
+    /// </summary>
+    internal const int MaxInFlight = 4096;
+
+    /// <summary>Guarded deletes are transactions on one shared key, so a long queue of them would time out.</summary>
+    private const int MaxGuardedInFlight = 64;
+
+    /// <summary>Each plain <see cref="Delete"/> may return a previous value of 1 MiB.</summary>
+    private const int MaxPlainInFlight = 128;
+
+    private readonly Queue<Task<Reply>> _inFlight = new();
+    private long _deleted;
+    private Reply? _stop;
+
+    /// <summary>The conditions of each delete, which all name the record of one lock.</summary>
+    public IReadOnlyList<Condition> Guard { get; init; } = [];
+
+    /// <summary>The timeout of each command, or null for the client's default.</summary>
+    public TimeSpan? Timeout { get; init; }
+
+    /// <summary>Called before the deletes of each page, with the number of keys deleted so far.</summary>
+    public Action<long>? OnPage { get; init; }
+
+    private KeyRange? GuardKey => Guard is [var first, ..] ? first.Range : null;
+
+    /// <summary>Stops at the first command that does not succeed, and waits for those that it has sent.</summary>
+    public async Task<RangeDeletion> RunAsync(CancellationToken cancellationToken)
+    {
+        store.CountDeletes(1);
+        try
+        {
+            await DeletePagesAsync(cancellationToken).ConfigureAwait(false);
+            await AwaitDeletesAsync(remaining: 0).ConfigureAwait(false);
+
+            // The other deletes need the record of the lock, so it goes last.
+            if (_stop is null && GuardKey is { } record && range.Contains(record.Start.Span))
+            {
+                Record(await store.SendCommandAsync(Guarded(record), cancellationToken).ConfigureAwait(false));
+            }
+
+            return new RangeDeletion(_deleted, _stop);
+        }
+        finally
+        {
+            store.CountDeletes(-1);
+        }
+    }
+
+    private async Task DeletePagesAsync(CancellationToken cancellationToken)
+    {
+        for (var reading = ReadAsync(range, cancellationToken); reading is not null;)
+        {
+            var (page, failure) = await reading.ConfigureAwait(false);
+            _stop ??= failure;
+            if (page is null || _stop is not null)
+            {
+                return;
+            }
+
+            OnPage?.Invoke(_deleted);
+            reading = page.HasMore ? ReadAsync(range.After(page.Entries[^1].Key), cancellationToken) : null;
+            foreach (var entry in page.Entries.Where(entry => GuardKey is null || KeyRange.Of(entry.Key) != GuardKey))
+            {
+                var (command, maxInFlight) = DeleteOf(entry);
+                var window = Math.Max(1, maxInFlight / store.RunningDeletes);
+                await AwaitDeletesAsync(remaining: window - 1).ConfigureAwait(false);
+                if (_stop is not null)
+                {
+                    return;
+                }
+
+                _inFlight.Enqueue(store.SendCommandAsync(command, cancellationToken));
+            }
+        }
+    }
+
+    /// <summary>An unanswered scan counts as failed, because it changes nothing.</summary>
+    private async Task<(ScanResult? Page, Reply? Failure)> ReadAsync(KeyRange rest, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var scan = new Scan(rest) { KeysOnly = true, Timeout = Timeout };
+            return (await store.ScanPageAsync(scan, cancellationToken).ConfigureAwait(false), null);
+        }
+        catch (PaxiException fault)
+        {
+            return (null, fault.Reply with { Outcome = Outcome.Failed });
+        }
+        catch (OperationCanceledException cancelled) when (cancelled.InnerException is PaxiException fault)
+        {
+            return (null, fault.Reply with { Outcome = Outcome.Failed });
+        }
+    }
+
+    private (Command Command, int MaxInFlight) DeleteOf(StoreEntry entry)
+    {
+        if (Guard is not [])
+        {
+            return (Guarded(KeyRange.Of(entry.Key)), MaxGuardedInFlight);
+        }
+
+        // A DeleteRange returns no value, but needs revisions. Only a key that has one shows that they are enabled.
+        return entry.ModRevision > 0
+            ? (new DeleteRange(KeyRange.Of(entry.Key)) { Timeout = Timeout }, MaxInFlight)
+            : (new Delete(entry.Key) { Timeout = Timeout }, MaxPlainInFlight);
+    }
+
+    private Conditional Guarded(KeyRange key) => new(Guard, [new DeleteRange(key)], []) { Timeout = Timeout };
+
+    /// <summary>Also records the deletes that have ended already, so that a failure is noticed early.</summary>
+    private async ValueTask AwaitDeletesAsync(int remaining)
+    {
+        while (_inFlight.TryPeek(out var oldest) && (_inFlight.Count > remaining || oldest.IsCompleted))
+        {
+            Record(await _inFlight.Dequeue().ConfigureAwait(false));
+        }
+    }
+
+    private void Record(Reply reply)
+    {
+        if (reply.Outcome == Outcome.Failed)
+        {
+            _stop ??= reply;
+        }
+        else if (reply.Outcome == Outcome.Unknown)
+        {
+            // This replaces a failure, because the count is no longer exact.
+            _stop = reply;
+        }
+        else if (reply.Store is ConditionalResult { Succeeded: false })
+        {
+            _stop ??= GuardFailed;
+        }
+        else
+        {
+            _deleted += reply.Store switch
+            {
+                DeleteResult result => result.Deleted,
+                ConditionalResult { Results: [DeleteResult result] } => result.Deleted,
+                _ => reply.Value is null ? 0 : 1,
+            };
+        }
+    }
+}
+
+/// <summary>How a <see cref="KeyByKeyDelete"/> has ended.</summary>
+/// <param name="Deleted">A lower bound if the outcome of <paramref name="Stop"/> is unknown.</param>
+/// <param name="Stop">Why keys may remain; null if the delete is complete.</param>
+internal sealed record RangeDeletion(long Deleted, Reply? Stop)
+{
+    /// <summary>Whether it stopped, and certainly deleted nothing.</summary>
+    public bool HasFailed => Deleted == 0 && Stop?.Outcome == Outcome.Failed;
+
+    /// <summary>Describes a delete that stopped partway.</summary>
+    public string PartialError => FormattableString.Invariant(
+        $"at least {Deleted} keys were deleted, and others may remain: {Stop?.Error}; repeat it to delete the rest");
+}

@@ -1,0 +1,99 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Protocols.Tests.StoreGates;
+using Paxi.TestKit.Simulation;
+using Xunit;
+using StoreClient = Paxi.Actors.Store.StoreClient;
+
+namespace Paxi.Protocols.Tests.Scans;
+
+/// <summary>Range deletes without a total order, by the real client code.</summary>
+public sealed class RangeDeleteTests
+{
+    private static readonly KeyRange Drafts = KeyRange.Prefix("drafts/");
+
+    [Theory]
+    [InlineData("wpaxos", "")]
+    [InlineData("wpaxos", "store.revisions = off")]
+    [InlineData("epaxos", "")]
+    public async Task A_prefix_is_deleted_and_its_neighbors_remain(string algorithm, string settings)
+    {
+        using var store = Filled(algorithm, settings);
+        var client = ClientOf(command => store.Client.Execute(command));
+
+        Assert.Equal(3, (await client.DeleteRangeAsync(Drafts, default)).Deleted);
+
+        var rest = await client.ScanPageAsync(new Scan(KeyRange.All), default);
+        Assert.Equal(["drafts", "drafts0"], rest.Entries.Select(static entry => entry.Key));
+    }
+
+    [Theory]
+    [InlineData("drafts/1", Outcome.Failed, Outcome.Failed, "planted")]
+    [InlineData("drafts/1", Outcome.Unknown, Outcome.Unknown, "at least 0 keys were deleted")]
+    [InlineData("drafts/3", Outcome.Failed, Outcome.Unknown, "at least 2 keys were deleted")]
+    public async Task A_stop_is_a_failure_only_if_nothing_was_deleted(
+        string key, Outcome ofKey, Outcome expected, string error)
+    {
+        using var store = Filled("wpaxos", "");
+        var client = ClientOf(command =>
+            command is DeleteRange delete && delete.Range == KeyRange.Of(key)
+                ? new Reply { Outcome = ofKey, Error = "planted" }
+                : store.Client.Execute(command));
+
+        var fault = await Assert.ThrowsAnyAsync<PaxiException>(() => client.DeleteRangeAsync(Drafts, default));
+
+        Assert.Equal(expected, fault.Reply.Outcome);
+        Assert.Contains(error, fault.Message);
+    }
+
+    [Fact]
+    public async Task The_window_is_bounded_and_the_next_page_is_read_before_it_drains()
+    {
+        var (pages, deletes) = (0, 0);
+        var answer = new TaskCompletionSource<Reply>();
+        var client = new StoreClient(SendAsync, TimeProvider.System);
+
+        var deleting = client.DeleteRangeAsync(Drafts, default);
+
+        Assert.Equal((3, KeyByKeyDelete.MaxInFlight), (pages, deletes));
+        answer.SetResult(Done(new DeleteResult(1, [])));
+        Assert.Equal(4 * ScanKeys.MaxKeys, (await deleting).Deleted);
+
+        Task<Reply> SendAsync(Command command, CancellationToken cancellationToken)
+        {
+            if (command is DeleteRange { Range.IsSingle: true })
+            {
+                deletes++;
+                return answer.Task;
+            }
+
+            return Task.FromResult(command is ScanKeys
+                ? Done(Page(++pages))
+                : new Reply { Outcome = Outcome.Failed, Store = new StoreRefusal(StoreFault.NoOrder, 0) });
+        }
+
+        static KeyPage Page(int page) => new(
+            [
+                .. Enumerable.Range(0, ScanKeys.MaxKeys).Select(number => $"drafts/{page}/{number:0000}")
+                    .Select(static key => new PageKey(key, new StoreEntry(key, default, 2, 2, 1, 0))),
+            ],
+            page < 4 ? Drafts : null);
+
+        static Reply Done(StoreResult result) => new() { Outcome = Outcome.Done, Store = result };
+    }
+
+    private static StoreCluster Filled(string algorithm, string settings)
+    {
+        var store = new StoreCluster(algorithm, new ClusterOptions { Settings = settings });
+        store.Client.Execute(ClientProbes.Revisions);
+        foreach (var key in (string[])["drafts", "drafts/1", "drafts/2", "drafts/3", "drafts0"])
+        {
+            Assert.Equal(Outcome.Done, store.Client.Execute(new Set(key, "v"u8.ToArray())).Outcome);
+        }
+
+        return store;
+    }
+
+    private static StoreClient ClientOf(Func<Command, Reply> execute) =>
+        new((command, _) => Task.FromResult(execute(command)), TimeProvider.System);
+}
