@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Epochs;
@@ -19,6 +20,7 @@ internal sealed class ContextFactory(
     private readonly RepairFlag _underRepair = new();
     private readonly ExpectedVoters _expectedVoters = new();
     private readonly LinkSaturation _saturation = new();
+    private readonly StrongBox<object?> _journalCache = new();
 
     /// <summary>The root of the replica's random streams.</summary>
     public SeededRandom Random { get; } = new(start.Seed);
@@ -52,6 +54,7 @@ internal sealed class ContextFactory(
         Epoch epoch, IActorRef journal, ReplicaContext? previous)
     {
         Starts++;
+        _journalCache.Value = null;
         start.Usage.OnRolesStarting();
         HashedLogs.RolesStart();
         var links = new ReplicaLinks(start.Self, linksActor, start.Registry, Starts);
@@ -79,6 +82,7 @@ internal sealed class ContextFactory(
         var context = Create(epoch, start.Rules, journal, links, Random.Fork("journal")) with
         {
             StateMachine = start.StateMachine,
+            JournalCache = _journalCache,
         };
         return start.CustomStateMachine is { } machine ? context.WatchedBy(CreateMonitor(machine)) : context;
     }

@@ -1,51 +1,94 @@
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Applies the executed log to the checkpoints, before <see cref="LossJournal"/> rewrites them.</summary>
-internal static class ExecutedLogFold
+/// <summary>
+/// The checkpoints of a journal as they are after its executed log. An object's slots are spread over the whole log, so
+/// the log is executed once, in memory, and <see cref="LossJournal"/> then writes each object once. This takes no more
+/// memory than the start of a learner.
+/// </summary>
+internal sealed class ExecutedLogFold
 {
-    /// <summary>The size of the checkpoints at which a commit takes no further record.</summary>
-    private const int MaxStateBytes = 16 << 20;
+    private readonly IJournalStore _store;
+    private readonly ObjectStates _states;
+    private readonly VoteReplay _replay;
 
-    /// <summary>The next writes that empty the log; none if it is empty.</summary>
-    public static IReadOnlyList<JournalWrite> Prepare(IJournalStore store, Func<ReplicaContext> createContext)
+    /// <summary>The objects that have slots in the log, in ascending order.</summary>
+    private readonly List<ObjectKey> _logged;
+
+    /// <param name="first">Objects before this one are rewritten already, and must not be asked for.</param>
+    public ExecutedLogFold(ReplicaContext context, ObjectKey first)
     {
-        if (JournalLogs.FirstOf(JournalLogs.ReadExecuted(store)) is not [var first, ..] records)
+        var observer = new SlotObserver(context);
+        (_store, _states) = (context.Store, VoteReplay.CreateStates(context));
+        _replay = new VoteReplay(_states, observer.Executed);
+        var slots = JournalLogs.ReadExecuted(_store).SelectMany(static record => record.Items);
+        foreach (var executed in slots.Where(slot => slot.Place.Object.CompareTo(first) >= 0))
         {
-            return store.Read(JournalLogs.ErasedTable).Any()
-                ? [JournalLogs.Cut(JournalLogs.ErasedTable, 0, long.MaxValue)]
-                : [];
-        }
-
-        var context = createContext();
-        var (states, observer) = (VoteReplay.CreateStates(context), new SlotObserver(context));
-        var replay = new VoteReplay(states, observer.Executed);
-        var (end, bytes) = (first.Number, 0L);
-        foreach (var record in records.TakeWhile(_ => bytes < MaxStateBytes))
-        {
-            foreach (var executed in record.Items)
+            var key = executed.Place.Object;
+            if (!IsLogged(key) && WPaxosJournal.FindState(_store, key) is var (place, checkpoint))
             {
-                var key = executed.Place.Object;
-                if (!replay.Objects.ContainsKey(key) && WPaxosJournal.FindState(store, key) is var (place, checkpoint))
-                {
-                    replay.Restore(place, checkpoint);
-                    observer.Restored(place);
-                    bytes += checkpoint.Length;
-                }
-
-                replay.ExecuteLogged(executed);
+                _replay.Restore(place, checkpoint);
+                observer.Restored(place);
             }
 
-            end = record.Number + 1;
+            _replay.ExecuteLogged(executed);
         }
 
-        return
-        [
-            .. replay.Objects.Values.Select(last => WPaxosJournal.State(
-                last.Place, states, new StateHeader(last.Tie, replay.Receipts.Of(last.Place.Object)))),
-            JournalLogs.Cut(JournalLogs.ExecutedLogTable, first.Number, end),
-        ];
+        _logged = [.. _replay.Objects.Keys.Order()];
+    }
+
+    /// <summary>The writes that empty the log, after all logged objects have their new checkpoints.</summary>
+    public static JournalWrite[] Cut =>
+    [
+        JournalLogs.Cut(JournalLogs.ExecutedLogTable, 0, long.MaxValue),
+        JournalLogs.Cut(JournalLogs.ErasedTable, 0, long.MaxValue),
+    ];
+
+    /// <summary>Whether the object's stored checkpoint may lack slots of the log.</summary>
+    public bool IsLogged(ObjectKey key) => _replay.Objects.ContainsKey(key);
+
+    /// <inheritdoc cref="WPaxosJournal.FindState"/>
+    public (Place Place, ReadOnlyMemory<byte> State)? FindState(ObjectKey key) =>
+        IsLogged(key) ? StateOf(key) : WPaxosJournal.FindState(_store, key);
+
+    /// <inheritdoc cref="WPaxosJournal.ReadStates"/>
+    public IEnumerable<(Place Place, ReadOnlyMemory<byte> State)> ReadStates(ObjectKey first = default)
+    {
+        var found = _logged.BinarySearch(first);
+        var next = found < 0 ? ~found : found;
+        foreach (var stored in WPaxosJournal.ReadStates(_store, first))
+        {
+            while (next < _logged.Count && _logged[next].CompareTo(stored.Place.Object) <= 0)
+            {
+                yield return StateOf(_logged[next++]);
+            }
+
+            if (!IsLogged(stored.Place.Object))
+            {
+                yield return stored;
+            }
+        }
+
+        while (next < _logged.Count)
+        {
+            yield return StateOf(_logged[next++]);
+        }
+    }
+
+    /// <summary>The new checkpoint of a logged object.</summary>
+    public JournalWrite CheckpointOf(ObjectKey key) =>
+        WPaxosJournal.State(_replay.Objects[key].Place, _states, HeaderOf(key));
+
+    private StateHeader HeaderOf(ObjectKey key) => new(_replay.Objects[key].Tie, _replay.Receipts.Of(key));
+
+    private (Place Place, ReadOnlyMemory<byte> State) StateOf(ObjectKey key)
+    {
+        var writer = new WireWriter();
+        WPaxosWire.WriteWithHeader(key, _states, HeaderOf(key), writer);
+        return (_replay.Objects[key].Place, writer.WrittenMemory);
     }
 }

@@ -8,7 +8,8 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Rewrites the journal after the removal of a lost zone (step 4 in LossPlanner.cs), one batch per instance. Each
-/// affected object gets a checkpoint that includes its votes up to the first gap, and loses all votes.
+/// affected object gets a checkpoint that includes its votes up to the first gap, and loses all votes. Each other
+/// object gets one if it has slots in the executed log, which the last batch deletes.
 /// <para>
 /// The first batch determines the <see cref="SurvivingRecords"/> before any vote is deleted, and stores them for the
 /// later batches. It reads only the affected objects, because the others may differ between replicas. A two-phase
@@ -34,6 +35,7 @@ internal sealed class LossJournal
 
     private readonly IJournalStore _store;
     private readonly ZoneLoss _loss;
+    private readonly ExecutedLogFold _durable;
     private readonly ObjectStates _states;
     private readonly VoteReplay _replay;
     private readonly List<JournalWrite> _writes = [];
@@ -45,9 +47,9 @@ internal sealed class LossJournal
 
     private long _bytes;
 
-    private LossJournal(ReplicaContext context, ZoneLoss loss)
+    private LossJournal(ReplicaContext context, ZoneLoss loss, ExecutedLogFold durable)
     {
-        _states = VoteReplay.CreateStates(context);
+        (_durable, _states) = (durable, VoteReplay.CreateStates(context));
         (_store, _loss, _replay) = (context.Store, loss, new VoteReplay(_states));
     }
 
@@ -67,9 +69,10 @@ internal sealed class LossJournal
                 return [.. WPaxosJournal.EraseAll(store), Progress(loss, next: null)];
             }
 
-            return ExecutedLogFold.Prepare(store, context) is [_, ..] folded
-                ? folded
-                : new LossJournal(context(), loss).RewriteFrom(next);
+            // A batch changes only objects before the next one, so the fold remains valid for all later batches.
+            var own = context();
+            var durable = (ExecutedLogFold)(own.JournalCache!.Value ??= new ExecutedLogFold(context(), next));
+            return new LossJournal(own, loss, durable).RewriteFrom(next);
         }
         catch (WireFormatException damage)
         {
@@ -145,19 +148,27 @@ internal sealed class LossJournal
                 _replay.Restore(place, state);
                 WriteCheckpoint(place, _replay.Objects[key].Tie);
             }
+            else if (_durable.IsLogged(key))
+            {
+                Add(_durable.CheckpointOf(key));
+            }
         }
 
-        return [.. _writes, JournalWrite.DeleteRange(Table, s_commitsStart, s_commitsEnd), Progress(_loss, next: null)];
+        return
+        [
+            .. _writes, .. ExecutedLogFold.Cut, JournalWrite.DeleteRange(Table, s_commitsStart, s_commitsEnd),
+            Progress(_loss, next: null),
+        ];
     }
 
     private HashSet<TransactionId> FindSurvivingRecords()
     {
         var votes = WPaxosJournal.ReadVotes(_store).Where(vote => _loss.Restores(vote.Place.Object));
-        var receipts = WPaxosJournal.ReadStates(_store).Where(stored => _loss.Restores(stored.Place.Object))
+        var receipts = _durable.ReadStates().Where(stored => _loss.Restores(stored.Place.Object))
             .SelectMany(static stored => WPaxosWire.ReadHeader(stored.State).Header.Receipts);
         return SurvivingRecords.Find(votes.Select(static vote => vote.Proposal), StateOf, receipts);
 
-        (long Slot, Share? Tie) StateOf(ObjectKey key) => WPaxosJournal.FindState(_store, key) is var (place, state)
+        (long Slot, Share? Tie) StateOf(ObjectKey key) => _durable.FindState(key) is var (place, state)
             ? (place.Slot, WPaxosWire.ReadHeader(state).Header.Tie)
             : default;
     }
@@ -166,7 +177,7 @@ internal sealed class LossJournal
     private IEnumerable<(ObjectKey Key, (Place, ReadOnlyMemory<byte>)? Checkpoint)> ObjectsFrom(ObjectKey first)
     {
         using var promises = WPaxosJournal.ReadPromises(_store, first).GetEnumerator();
-        using var states = WPaxosJournal.ReadStates(_store, first).GetEnumerator();
+        using var states = _durable.ReadStates(first).GetEnumerator();
         var (hasPromise, hasState) = (promises.MoveNext(), states.MoveNext());
         while (hasPromise || hasState)
         {
@@ -223,8 +234,13 @@ internal sealed class LossJournal
     {
         var receipts = _replay.Receipts.Of(place.Object).Select(receipt =>
             new Receipt(receipt.Id, receipt.Slot, [.. receipt.Others.Where(other => !_loss.Restores(other.Object))]));
-        _writes.Add(WPaxosJournal.State(place, _states, new StateHeader(tie, [.. receipts])));
-        _bytes += _writes[^1].Value.Length;
+        Add(WPaxosJournal.State(place, _states, new StateHeader(tie, [.. receipts])));
+    }
+
+    private void Add(JournalWrite checkpoint)
+    {
+        _writes.Add(checkpoint);
+        _bytes += checkpoint.Value.Length;
     }
 
     /// <summary>

@@ -174,6 +174,49 @@ public sealed class AcceptLossTests
         Assert.EndsWith("the placement is as before", Assert.Single(change).Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_removal_writes_each_key_once(bool crashes)
+    {
+        const int Keys = 30, Rounds = 16, ValueBytes = 24_000;
+        using var zones = new LossCluster();
+        for (var round = 0; round < Rounds; round++)
+        {
+            for (var number = 0; number < Keys; number++)
+            {
+                zones.Put(1, KeyOf(number), ValueOf(round));
+            }
+        }
+
+        zones.Advance(2);
+        var batches = zones.RestartAfterEachBatch(crashes ? s_second : s_lost);
+        var (restart, written) = (zones.Prepares, new Dictionary<string, long>());
+        zones.Prepares = (id, writes) =>
+        {
+            // A batch that was lost in a crash is repeated with the same progress record, and counts once.
+            if (id == s_second)
+            {
+                var progress = Convert.ToHexString(writes[^1].Value.Span);
+                written[progress] = JournalRecord.Size(writes) + (crashes ? 0 : written.GetValueOrDefault(progress));
+            }
+
+            return restart(id, writes);
+        };
+        zones.LoseAndRemove();
+        zones.AssertSound();
+
+        Assert.InRange((double)written.Values.Sum() / (Keys * Rounds * ValueBytes), 0.9, 1.2);
+        Assert.Equal(crashes, batches.Count > 2);
+        Assert.Equal(0, zones.Cluster.Node(s_second).Disk.Count(JournalLogs.ExecutedLogTable));
+        Assert.All(Enumerable.Range(0, Keys), n => Assert.Equal(ValueOf(Rounds - 1), zones.Read(2, KeyOf(n))!.Text));
+
+        // Only the first prefix is restored.
+        static string KeyOf(int number) => $"{(number % 2 == 0 ? "follow" : "other")}/{number}";
+
+        static string ValueOf(int round) => new((char)('a' + round), ValueBytes);
+    }
+
     /// <param name="between">How many keys sort between the two, to put them into different batches.</param>
     [Theory]
     [InlineData(true, true, 0, "new", "new")]

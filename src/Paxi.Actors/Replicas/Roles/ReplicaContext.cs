@@ -169,6 +169,12 @@ public sealed record ReplicaContext
     /// <summary>Called by the epochs actor with the journal ID, once that is durable.</summary>
     internal Action<ulong>? JournalIdentified { get; init; }
 
+    /// <summary>
+    /// What <see cref="IProtocol.PrepareJournal"/> keeps in memory from one call to the next, until the roles start.
+    /// It is null in other contexts.
+    /// </summary>
+    internal StrongBox<object?>? JournalCache { get; init; }
+
     /// <summary>The features that this replica offers when it bootstraps a cluster.</summary>
     internal BootstrapFeatures Supported { get; init; }
 
