@@ -10,7 +10,7 @@ namespace Paxi.Actors.Gateway;
 // Counted from the execution of its last renewal, a key normally expires after its TTL, lease.max-drift, one Interval
 // and one write. A failed owner adds 1 s, 0.25 s for each further failed replica, and a takeover. A lost expiry or a
 // lost quorum adds the time until the key can be written again, and up to 2 s. If every replica that knew the key
-// restarts, add the outage and one whole TTL.
+// restarts, add the outage. Add one second if the protocol saves the countdowns, and otherwise one whole TTL.
 //
 // A replica expires at most MaxKeysPerBlock keys in the time of one write, and falls behind if more become due.
 

@@ -60,7 +60,7 @@ public sealed class KeyExpiryTests
     }
 
     [Theory]
-    [InlineData("wpaxos")]
+    [InlineData("m2paxos")]
     [InlineData("wankeeper")]
     public void After_all_replicas_restart_the_time_starts_again(string algorithm)
     {

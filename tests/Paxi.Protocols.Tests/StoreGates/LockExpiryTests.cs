@@ -51,7 +51,6 @@ public sealed class LockExpiryTests
     }
 
     [Theory]
-    [InlineData("wpaxos")]
     [InlineData("vpaxos")]
     [InlineData("wankeeper")]
     [InlineData("paxos_groups")]

@@ -1,5 +1,6 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -234,6 +235,24 @@ public sealed class StoredFormatTests
         Assert.Equal(11, SweepJournal.ReadSessions(store, Epoch)!.HighestOf(4));
         Assert.Empty(SweepJournal.Prepare(store, Epoch));
         Assert.Empty(LossJournal.Prepare(store, Epoch, static () => null!));
+    }
+
+    [Fact]
+    public void The_countdowns_in_format_1_are_read()
+    {
+        using var store = new MemoryJournalStore();
+        JournalWrite[] records =
+        [
+            JournalWrite.Put(13, Bytes("00"), Bytes("01 64")),
+            JournalWrite.Put(
+                13, Bytes("01 6b"), Bytes("01 0a 02 03 0400000000000000 0500000000000000 0600000000000000")),
+        ];
+        store.Commit(records, static fault => Assert.Null(fault));
+
+        var (runningTime, countdowns) = CountdownJournal.Read(store);
+
+        Assert.Equal(TimeSpan.FromTicks(100), runningTime);
+        Assert.Equal(new Countdown(TimeSpan.FromTicks(10), 2, 3, 4, 5, 6), countdowns[new ObjectKey("k")]);
     }
 
     [Fact]

@@ -9,6 +9,11 @@ namespace Paxi.Actors.Replicas;
 // is after the write or renewal was sent. It waits for the time to live plus the allowed drift, on its monotonic clock.
 // Its ExpireKey command carries the revision and the renewal count that it has seen, and has no effect after a later
 // write or renewal. The expiry of a lock identifies the lock's record instead, so it needs no revisions.
+//
+// A protocol can save the countdowns, so that a restart continues them. They are saved in the replica's running time,
+// which is the sum of its monotonic time over all runs. A run continues from the last saved running time, so the time
+// from that save to the start is not counted, and no wall clock is read. A saved countdown applies only to the state
+// that its expiry would identify.
 
 /// <summary>The state of a key that expires unless it changes.</summary>
 /// <param name="Revision">0 if the key has none.</param>
@@ -16,6 +21,15 @@ namespace Paxi.Actors.Replicas;
 internal readonly record struct ExpiringKey(ObjectKey Key, long Revision, long Renewals, LockRecord? Lock)
 {
     public StoreCommand Expiry => Lock is null ? new ExpireKey(Key, Revision, Renewals) : LockExpiry.Of(Key.Span, Lock);
+}
+
+/// <summary>Since when a replica has known a state of a key. The last three fields are 0 except for a lock.</summary>
+/// <param name="Start">In the replica's running time.</param>
+internal readonly record struct Countdown(
+    TimeSpan Start, long Revision, long Renewals, long Fence, long Holder, long Write)
+{
+    public static Countdown Of(in ExpiringKey state, TimeSpan start) => new(
+        start, state.Revision, state.Renewals, state.Lock?.Fence ?? 0, state.Lock?.Holder ?? 0, state.Lock?.Write ?? 0);
 }
 
 /// <summary>Keys expire in separate queues, so that those without a quorum do not delay the others.</summary>
@@ -43,6 +57,15 @@ internal sealed class KeyDeadlines(double maxDrift)
     private IActorRef? _gateway;
     private long _lastEntryNumber;
 
+    /// <summary>The running time minus the monotonic clock.</summary>
+    private TimeSpan _clockOffset;
+
+    /// <summary>The saved countdowns that may still be needed; null before <see cref="Resume"/>.</summary>
+    private Dictionary<ObjectKey, Countdown>? _resumed;
+
+    /// <summary>The keys whose saved countdown is out of date; null before <see cref="TakeUnsaved"/>.</summary>
+    private HashSet<ObjectKey>? _unsaved;
+
     /// <summary>The approximate memory that the tables use.</summary>
     public long Bytes { get; private set; }
 
@@ -54,6 +77,18 @@ internal sealed class KeyDeadlines(double maxDrift)
             lock (_gate)
             {
                 return _entries.Count == 0;
+            }
+        }
+    }
+
+    /// <summary>Whether a countdown is running, or a saved one has to be deleted.</summary>
+    public bool NeedsSaving
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _entries.Count > 0 || (_unsaved?.Count ?? _resumed?.Count) > 0;
             }
         }
     }
@@ -80,6 +115,36 @@ internal sealed class KeyDeadlines(double maxDrift)
                 _queues[entry.Queue].Remove(entry);
                 Enqueue(entry, entry.Queue.IsOwned);
             }
+        }
+    }
+
+    /// <summary>
+    /// Continues the saved countdowns when their keys are tracked. Only the first call reads them, and it must precede
+    /// <see cref="Track"/>.
+    /// </summary>
+    public void Resume(Func<(TimeSpan RunningTime, Dictionary<ObjectKey, Countdown> Countdowns)> read, TimeSpan now)
+    {
+        lock (_gate)
+        {
+            if (_resumed is null)
+            {
+                var (runningTime, countdowns) = read();
+                (_clockOffset, _resumed) = (runningTime - now, countdowns);
+            }
+        }
+    }
+
+    /// <summary>Returns what to save in one commit. The countdown is null for a key that no longer expires.</summary>
+    public (TimeSpan RunningTime, List<(ObjectKey Key, Countdown? Countdown)> Changes) TakeUnsaved(
+        int count, TimeSpan now)
+    {
+        lock (_gate)
+        {
+            _unsaved ??= CompareWithResumed();
+            List<(ObjectKey Key, Countdown? Countdown)> changes =
+                [.. _unsaved.Take(count).Select(key => (key, CountdownOf(key)))];
+            changes.ForEach(change => _unsaved.Remove(change.Key));
+            return (now + _clockOffset, changes);
         }
     }
 
@@ -115,9 +180,14 @@ internal sealed class KeyDeadlines(double maxDrift)
             }
 
             var timeToLive = held?.TimeToLive ?? KeyLeases.TimeToLiveOf(record.Metadata.Lease);
-            var entry = new Entry(state, ++_lastEntryNumber) { Due = now + (timeToLive * (1 + maxDrift)) + delay };
+            var start = FindResumedStart(state) ?? now;
+            var entry = new Entry(state, start, ++_lastEntryNumber)
+            {
+                Due = start + (timeToLive * (1 + maxDrift)) + delay,
+            };
             gateway = known is null && IsEmpty ? _gateway : null;
             _entries.Add(key, entry);
+            _unsaved?.Add(key);
             Enqueue(entry, isOwned: delay == TimeSpan.Zero);
             Bytes += entry.Bytes;
         }
@@ -178,6 +248,28 @@ internal sealed class KeyDeadlines(double maxDrift)
         }
     }
 
+    private TimeSpan? FindResumedStart(in ExpiringKey state) =>
+        _resumed is not null && _resumed.TryGetValue(state.Key, out var saved)
+        && saved == Countdown.Of(state, saved.Start)
+            ? saved.Start - _clockOffset
+            : null;
+
+    private Countdown? CountdownOf(ObjectKey key) =>
+        _entries.TryGetValue(key, out var entry) ? Countdown.Of(entry.State, entry.Start + _clockOffset) : null;
+
+    /// <summary>
+    /// Returns the keys whose countdowns differ from the saved ones. Those saved ones remain in memory, because their
+    /// states may have been stored only as votes, which are decided again later.
+    /// </summary>
+    private HashSet<ObjectKey> CompareWithResumed()
+    {
+        var resumed = _resumed ?? [];
+        var unsaved = _entries.Keys.Concat(resumed.Keys)
+            .Where(key => !resumed.TryGetValue(key, out var saved) || saved != CountdownOf(key)).ToHashSet();
+        _resumed = resumed.Where(pair => unsaved.Contains(pair.Key)).ToDictionary();
+        return unsaved;
+    }
+
     private int GroupOf(Entry entry) => _groups?.Of(entry.State.Key).Index ?? 0;
 
     private void Enqueue(Entry entry, bool isOwned)
@@ -194,17 +286,21 @@ internal sealed class KeyDeadlines(double maxDrift)
     private void Remove(Entry entry)
     {
         _entries.Remove(entry.State.Key);
+        _unsaved?.Add(entry.State.Key);
         _queues[entry.Queue].Remove(entry);
         Bytes -= entry.Bytes;
     }
 
+    /// <param name="start">When the countdown began, on the monotonic clock.</param>
     /// <param name="number">Orders entries that are due at the same time.</param>
-    private sealed class Entry(ExpiringKey state, long number)
+    private sealed class Entry(ExpiringKey state, TimeSpan start, long number)
     {
         public static readonly Comparer<Entry> ByDue = Comparer<Entry>.Create(
             static (left, right) => (left.Due, left.Number).CompareTo((right.Due, right.Number)));
 
         public ExpiringKey State => state;
+
+        public TimeSpan Start => start;
 
         public int Bytes => EntryBytes + state.Key.Length + (state.Lock is null ? 0 : LockBytes);
 

@@ -15,6 +15,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <see cref="InOrderExecutor"/> waits for the object's earlier slots, and <see cref="LearnerStates"/> applies the slot
 /// to <c>ObjectStates</c> (the state machine and its sessions). At the owner, the results go to the gateway.
 /// <see cref="Checkpointer"/> later makes the slot durable, and the acceptor then deletes its votes.
+/// <see cref="CountdownJournal"/> saves how much of each time to live has passed.
 /// </para>
 /// The other parts are:
 /// <code>
@@ -51,6 +52,7 @@ internal sealed class LearnerActor : RoleActor
     private readonly LearnerReads _reads;
     private readonly Checkpointer _checkpointer;
     private readonly ExecutedLog _log;
+    private readonly CountdownJournal _countdowns;
     private readonly LearnerCatchUp _catchUp;
     private readonly LearnerReadiness _readiness;
     private readonly TableComparer _comparer;
@@ -97,6 +99,7 @@ internal sealed class LearnerActor : RoleActor
         _cleanup = new ReceiptCleanup(context, options, _table, _receipts);
         _log = retained?.Log ?? new ExecutedLog(options, _table);
         _checkpointer = new Checkpointer(context, options, _table, states, _ties, _receipts, _log, Self);
+        _countdowns = new CountdownJournal(context, Self);
         _results = new ObjectResults(context, options, states, _checkpointer, this, clock, retained?.Expiry);
         var dead = retained?.DeadKeys ?? new DeadKeys(options, states);
         _idleSessions = retained?.Idle ?? new IdleSessions(options, states);
@@ -127,6 +130,7 @@ internal sealed class LearnerActor : RoleActor
         }
         else
         {
+            _countdowns.Load(Now);
             _states.Load(_log);
         }
 
@@ -186,11 +190,13 @@ internal sealed class LearnerActor : RoleActor
                 break;
             case Persisted persisted:
                 _checkpointer.OnPersisted(persisted.Token);
+                _countdowns.OnPersisted(persisted.Token, Now);
                 break;
             case TableQuery query:
                 // The peers role asks with each heartbeat, so its query also serves as the timer for these.
                 _readiness.Update(query, Now);
                 _checkpointer.RewriteIfDue(Now);
+                _countdowns.SaveIfDue(Now);
                 _backups.Expire(Now);
                 _cleanup.Step(Now);
                 if (!_readiness.DelaysSweep(isUrgent: false))
