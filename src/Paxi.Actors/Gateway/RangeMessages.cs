@@ -25,7 +25,7 @@ namespace Paxi.Actors.Gateway;
 internal sealed record RangeQuestion(ReplicaId From, ulong Id, ScanKeys Scan) : IWireMessage;
 
 /// <param name="Epoch">Only answers of the same epoch count together.</param>
-/// <param name="Claims">Sorted by key and log. States are included only for logs that the asker is not in.</param>
+/// <param name="Claims">In the scan's order, then by log. Only logs that the asker is not in have states.</param>
 /// <param name="Next">The first key that the answer does not cover; null if it reaches the end of the range.</param>
 internal sealed record RangeAnswer(
     ReplicaId From, ulong Id, long Epoch, IReadOnlyList<KeyClaim> Claims, ObjectKey? Next) : IWireMessage

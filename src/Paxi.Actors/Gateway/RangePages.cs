@@ -1,5 +1,6 @@
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Gateway;
@@ -36,12 +37,16 @@ internal static class RangePages
 
     /// <summary>Builds a page from the answers of a quorum, by the rules in RangeMessages.cs.</summary>
     /// <param name="answers">The answers of a phase-1 quorum of every log.</param>
-    public static WireWriter Complete(IReadOnlyList<RangeAnswer> answers, IReadOnlyList<QuorumSystem> logs, int limit)
+    public static WireWriter Complete(
+        IReadOnlyList<RangeAnswer> answers, IReadOnlyList<QuorumSystem> logs, ScanKeys scan)
     {
-        var (page, room, next) = (BeginPage(), new PageRoom(limit), answers.Min(static answer => answer.Next));
+        var (page, room) = (BeginPage(), new PageRoom(scan.Limit));
+        var ends = answers.Select(static answer => answer.Next);
+        var next = scan.Descending ? ends.Max() : ends.Min();
         var cursors = new int[answers.Count];
         var claims = new List<(ReplicaId From, KeyClaim Claim)>();
-        while (TakeSmallest(answers, cursors, claims) is { } key && (next is null || key < next))
+        while (TakeFirst(scan, answers, cursors, claims) is { } key
+            && (next is not { } end || scan.Compare(key, end) < 0))
         {
             if (room.IsFull)
             {
@@ -56,29 +61,29 @@ internal static class RangePages
         return EndPage(page, next);
     }
 
-    /// <summary>Takes the smallest remaining key, and fills the list with all reports of it.</summary>
-    private static ObjectKey? TakeSmallest(
-        IReadOnlyList<RangeAnswer> answers, int[] cursors, List<(ReplicaId, KeyClaim)> claims)
+    /// <summary>Takes the first remaining key of the scan, and fills the list with all reports of it.</summary>
+    private static ObjectKey? TakeFirst(
+        ScanKeys scan, IReadOnlyList<RangeAnswer> answers, int[] cursors, List<(ReplicaId, KeyClaim)> claims)
     {
-        ObjectKey? min = null;
+        ObjectKey? first = null;
         for (var index = 0; index < cursors.Length; index++)
         {
-            if (Current(index) is { } claim && (min is null || claim.Key < min))
+            if (Current(index) is { } claim && (first is not { } key || scan.Compare(claim.Key, key) < 0))
             {
-                min = claim.Key;
+                first = claim.Key;
             }
         }
 
         claims.Clear();
         for (var index = 0; index < cursors.Length; index++)
         {
-            for (; Current(index) is { } claim && claim.Key == min; cursors[index]++)
+            for (; Current(index) is { } claim && claim.Key == first; cursors[index]++)
             {
                 claims.Add((answers[index].From, claim));
             }
         }
 
-        return min;
+        return first;
 
         KeyClaim? Current(int index) =>
             cursors[index] < answers[index].Claims.Count ? answers[index].Claims[cursors[index]] : null;

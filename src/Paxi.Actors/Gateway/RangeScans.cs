@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -13,15 +14,28 @@ namespace Paxi.Actors.Gateway;
 /// Serves range scans (<see cref="ScanKeys"/>) in protocols without a total order, from this replica or a quorum, and
 /// answers the queries of other gateways. RangeMessages.cs has the protocol. No state is kept between pages.
 /// </summary>
+/// <remarks>
+/// A page is read locally before the peers are asked. That shows its size, so hundreds of small pages can wait for the
+/// peers at once in the memory of a few large ones.
+/// </remarks>
 /// <param name="actor">The gateway's context. Its parent, the replica, passes a query to the roles.</param>
 internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IWithTimers gateway, IActorContext actor)
 {
+    /// <summary>The size of the largest answer, which a page reserves until it is known to be smaller.</summary>
+    private const int FullPageBytes = ScanKeys.PageBytes + KeyValueLimits.MaxValueBytes;
+
     /// <summary>Applies to local and quorum scans separately, so a lost quorum blocks no local scan.</summary>
-    private const int MaxRunning = 16;
+    private const long MaxReservedBytes = 16L * FullPageBytes;
     private const int MaxWaiting = 1024;
 
-    /// <summary>The limit for peers' queries that wait for the roles. Further ones are dropped.</summary>
+    /// <summary>How many more keys than this replica has listed a peer may list for a page.</summary>
+    private const int ExtraKeys = 64;
+
+    /// <summary>The limit for peers' queries that are with the roles.</summary>
     private const int MaxQuestions = 64;
+
+    /// <summary>The limit for peers' queries that wait for those. Further ones are dropped.</summary>
+    private const int MaxWaitingQuestions = 2048;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
@@ -31,6 +45,8 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     private readonly List<Page> _running = [];
     private readonly List<Page> _waiting = [];
     private readonly Dictionary<KeysQuery, RangeQuestion> _questions = [];
+    private readonly Queue<RangeQuestion> _waitingQuestions = new();
+    private readonly HashSet<(ReplicaId From, ulong Id)> _unanswered = [];
     private ulong _lastId = (ulong)context.Random("range scans").NextInt64();
 
     /// <summary>Starts or queues a client's scan, given without its <c>StoreRequest</c> prefix.</summary>
@@ -41,6 +57,10 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         if (ScanKeysCodec.TryRead(command) is not { } scan)
         {
             Reply(caller, CommandStatus.Invalid, "the bytes are no command of the key-value store"u8);
+        }
+        else if (scan.Descending && context.Epoch.Level < Epoch.DescendingScanLevel)
+        {
+            RefuseDescending(caller);
         }
         else if (_running.Concat(_waiting).FirstOrDefault(page => page.Caller.IsSame(caller)) is { } repeated)
         {
@@ -61,10 +81,10 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
 
     public void OnQuestion(RangeQuestion question)
     {
-        if (_questions.Count < MaxQuestions && !_questions.Values.Any(
-            open => open.From == question.From && open.Id == question.Id))
+        if (_waitingQuestions.Count < MaxWaitingQuestions && _unanswered.Add((question.From, question.Id)))
         {
-            _questions.Add(Query(question.Scan, isLocal: false), question);
+            _waitingQuestions.Enqueue(question);
+            StartWaitingQuestions();
         }
     }
 
@@ -77,6 +97,9 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
             {
                 context.Links.Send(question.From, AnswerOf(query, question.Id, question.From));
             }
+
+            _unanswered.Remove((question.From, question.Id));
+            StartWaitingQuestions();
         }
         else if (_running.Find(page => page.Query == query) is { } page)
         {
@@ -119,17 +142,19 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
 
     private void StartWaiting()
     {
-        var local = _running.Count(static page => page.IsLocal);
-        for (var index = 0; index < _waiting.Count && _running.Count < 2 * MaxRunning;)
+        var local = _running.Sum(static page => page.IsLocal ? page.ReservedBytes : 0L);
+        var complete = _running.Sum(static page => page.IsLocal ? 0L : page.ReservedBytes);
+        for (var index = 0; index < _waiting.Count;)
         {
             var page = _waiting[index];
-            if ((page.IsLocal ? local : _running.Count - local) >= MaxRunning)
+            ref var reserved = ref page.IsLocal ? ref local : ref complete;
+            if (reserved + page.ReservedBytes > MaxReservedBytes)
             {
                 index++;
                 continue;
             }
 
-            local += page.IsLocal ? 1 : 0;
+            reserved += page.ReservedBytes;
             _waiting.RemoveAt(index);
             _running.Add(page);
             QueryReplicas(page);
@@ -141,16 +166,27 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         }
     }
 
-    /// <summary>Queries the replicas that have not answered.</summary>
+    private void StartWaitingQuestions()
+    {
+        while (_questions.Count < MaxQuestions && _waitingQuestions.TryDequeue(out var question))
+        {
+            _questions.Add(Query(question.Scan, isLocal: false), question);
+        }
+    }
+
+    /// <summary>Queries this replica, or after its answer the peers that have not answered.</summary>
     private void QueryReplicas(Page page)
     {
         page.AskedAt = _clock.MonotonicClock;
         page.Query ??= Query(page.Scan, page.IsLocal);
 
         // Without a cluster ID, an answer could come from another cluster.
-        foreach (var voter in page.IsLocal || context.Epoch.Identity is null ? [] : SilentVoters(page))
+        if (page.Question is { } question && context.Epoch.Identity is not null)
         {
-            context.Links.Send(voter, new RangeQuestion(context.Self, page.Id, page.Scan));
+            foreach (var voter in SilentVoters(page))
+            {
+                context.Links.Send(voter, question);
+            }
         }
     }
 
@@ -170,8 +206,22 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         }
         else if (!page.IsLocal)
         {
-            page.Answers.Add(AnswerOf(query, page.Id, context.Self));
+            var own = AnswerOf(query, page.Id, context.Self);
+            page.Answers.Add(own);
+
+            // A lower limit only ends the page earlier, if a peer has many keys that this replica lacks.
+            var limit = Math.Min(page.Scan.Limit, own.Claims.Count + ExtraKeys);
+            page.Question = new RangeQuestion(context.Self, page.Id, page.Scan with { Limit = limit });
+
+            // The peers send only keys and digests, unless this replica is not in one of the logs.
+            if (query.Logs.All(log => log.IndexOf(context.Self) >= 0))
+            {
+                page.ReservedBytes = Math.Min(FullPageBytes, own.SizeHint + (limit * KeyValueLimits.MaxKeyBytes));
+            }
+
+            QueryReplicas(page);
             EndIfComplete(page);
+            StartWaiting();
         }
         else if (!query.NeedsPeers && RangePages.Local(query.Report!) is { } result)
         {
@@ -199,7 +249,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     {
         if (page.HasAnswerOf(context.Self) && page.Query!.AreEnough([.. page.Answers.Select(answer => answer.From)]))
         {
-            Answer(page, RangePages.Complete(page.Answers, page.Query.Logs, page.Scan.Limit));
+            Answer(page, RangePages.Complete(page.Answers, page.Query.Logs, page.Scan));
         }
     }
 
@@ -226,6 +276,21 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
                 + $"{page.Refusal ?? $"it is {FailureMarkers.Overloaded}"}; retry later"
             : $"{FailureMarkers.ScanWithoutQuorum}, and there is no answer from "
                 + $"{string.Join(", ", SilentVoters(page))} (down or out of reach)";
+
+    private void RefuseDescending(Caller caller)
+    {
+        const string Needs = "a scan cannot be sorted in descending order without";
+        if (context.Epoch.Level == 0)
+        {
+            Reply(caller, CommandStatus.Invalid, StoreRefusals.Body(
+                StoreFault.NoOrder, $"{Needs} a total order, except in wpaxos after `paxi upgrade finish`"));
+        }
+        else
+        {
+            Reply(caller, CommandStatus.Refused, StoreRefusals.Body(StoreFault.NotBegun,
+                $"{Needs} feature level {Epoch.DescendingScanLevel}; run `paxi upgrade finish` after the upgrade"));
+        }
+    }
 
     private void Refuse(Caller caller, string reason) =>
         Reply(caller, CommandStatus.Refused, Encoding.UTF8.GetBytes(reason));
@@ -259,6 +324,12 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         public bool IsLocal { get; set; }
 
         public TimeSpan AskedAt { get; set; }
+
+        /// <summary>The estimated upper bound on the size of each answer.</summary>
+        public int ReservedBytes { get; set; } = FullPageBytes;
+
+        /// <summary>The query to the peers; null until this replica has its own answer.</summary>
+        public RangeQuestion? Question { get; set; }
 
         /// <summary>The query to the local roles. It must not be read until they return it.</summary>
         public KeysQuery? Query { get; set; }

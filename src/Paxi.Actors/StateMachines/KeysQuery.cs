@@ -39,7 +39,6 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
 
     private readonly Queue<IActorRef> _remainingRoles = new();
     private readonly List<QuorumSystem> _quorums = [];
-    private readonly KeyValueStore _commandParser = new();
     private readonly List<ObjectKey> _commandKeys = [];
     private long _bytes;
 
@@ -95,6 +94,8 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
     /// <summary>The last slot whose keys the learner has added. The log keeper adds the later ones.</summary>
     internal long Executed { get; set; }
 
+    private KeyValueStore CommandParser => field ??= new();
+
     /// <summary>Whether the answers of these replicas name all keys together.</summary>
     public bool AreEnough(IReadOnlyCollection<ReplicaId> answered) =>
         _quorums.Count > 0 && _quorums.All(quorums => IsPhase1Quorum(quorums, answered));
@@ -135,7 +136,7 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
     /// <summary>Whether the key is at or after <see cref="From"/>, and before <see cref="Next"/>.</summary>
     public bool IsOfPage(ObjectKey key) => Report?.Covers(key) ?? (key >= From && (Next is not { } next || key < next));
 
-    /// <summary>For a scan: adds the next key of a log, in ascending order from the start of the range.</summary>
+    /// <summary>For a scan: adds the next key of a log, in the order of the scan from its start.</summary>
     /// <param name="machine">Has the key's current state in this log; null to name the key only.</param>
     /// <returns>False if the page ends before this key.</returns>
     /// <exception cref="InvalidOperationException">The query has no <see cref="Range"/>.</exception>
@@ -229,7 +230,7 @@ internal sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNe
         try
         {
             _commandKeys.Clear();
-            _commandParser.ListObjects(command, _commandKeys);
+            CommandParser.ListObjects(command, _commandKeys);
             Add(_commandKeys);
         }
         catch (InvalidCommandException)

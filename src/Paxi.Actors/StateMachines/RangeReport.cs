@@ -56,13 +56,13 @@ internal sealed class RangeReport(ScanKeys scan, bool isLocal)
 
     public bool IsLocal => isLocal;
 
-    /// <summary>After <see cref="EndLog"/>, these are sorted by key and log, without duplicates.</summary>
+    /// <summary>After <see cref="EndLog"/>, these are in the scan's order and then by log, each once.</summary>
     public List<KeyClaim> Claims { get; private set; } = [];
 
     /// <summary>The first key that the page does not cover; null if it reaches the end of the range.</summary>
     public ObjectKey? Next { get; private set; }
 
-    public bool Covers(ObjectKey key) => scan.Range.Contains(key.Span) && (Next is not { } next || key < next);
+    public bool Covers(ObjectKey key) => scan.Range.Contains(key.Span) && IsBeforeNext(key);
 
     /// <summary>Names a key without a state, in any order. This overrides a state of the same log.</summary>
     public void AddName(ObjectKey key, int log)
@@ -73,7 +73,7 @@ internal sealed class RangeReport(ScanKeys scan, bool isLocal)
         }
     }
 
-    /// <summary>Adds the next key of a log; they come in ascending order from the start of the range.</summary>
+    /// <summary>Adds the next key of a log; they come in the order of the scan, from its start.</summary>
     /// <param name="store">Has the key's state; null to name the key only.</param>
     /// <returns>False if the page ends before this key.</returns>
     public bool TryAdd(ObjectKey key, int log, KeyValueStore? store)
@@ -102,9 +102,10 @@ internal sealed class RangeReport(ScanKeys scan, bool isLocal)
     /// <summary>Sorts the claims and limits them to one page, after a log has added its keys.</summary>
     public void EndLog()
     {
-        Claims.RemoveAll(claim => claim.Key >= Next);
-        Claims.Sort(static (left, right) => (left.Key, left.Log, left.State is not null)
-            .CompareTo((right.Key, right.Log, right.State is not null)));
+        Claims.RemoveAll(claim => !IsBeforeNext(claim.Key));
+        Claims.Sort((left, right) => left.Key == right.Key
+            ? (left.Log, left.State is not null).CompareTo((right.Log, right.State is not null))
+            : scan.Compare(left.Key, right.Key));
         var (kept, room) = (new List<KeyClaim>(Math.Min(Claims.Count, scan.Limit)), new PageRoom(scan.Limit));
         foreach (var claim in Claims)
         {
@@ -128,6 +129,8 @@ internal sealed class RangeReport(ScanKeys scan, bool isLocal)
     /// <summary>A protocol may have objects that are not keys of the store.</summary>
     private static bool IsKey(ObjectKey key) =>
         key.Length is > 0 and <= KeyValueStore.MaxLargeKeyBytes && Utf8.IsValid(key.Span);
+
+    private bool IsBeforeNext(ObjectKey key) => Next is not { } next || scan.Compare(key, next) < 0;
 
     private byte[] StateOf(ObjectKey key, KeyValueStore store)
     {

@@ -12,7 +12,7 @@ public partial interface IPaxiClient
     /// <remarks>Without a total order each entry is linearizable, but the page is not a snapshot.</remarks>
     /// <exception cref="StoreRefusedException">
     /// The revision is compacted or in the future. Or the protocol has no total order, and the scan uses a revision or
-    /// any order but ascending keys.
+    /// is not sorted by key.
     /// </exception>
     Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellationToken = default) =>
         StoreClient.Of(this).ScanPageAsync(scan, cancellationToken);

@@ -18,6 +18,9 @@ public sealed record Epoch
     /// <summary>The <see cref="Level"/> from which a placement may have <c>fz = auto</c>.</summary>
     internal const int AutomaticLevel = 7;
 
+    /// <summary>The <see cref="Level"/> from which every voter can answer a query for a descending scan.</summary>
+    internal const int DescendingScanLevel = 7;
+
     private const int MinVoterBytes = 4;
 
     /// <summary>The format of an epoch with a placement. The format without one has no number.</summary>

@@ -70,6 +70,14 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
         return new KeyRange(next, IsSingle ? next : End);
     }
 
+    /// <summary>The part of the range before one of its keys. Use it to read the next descending page.</summary>
+    public KeyRange Before(string key)
+    {
+        // As an end, the least key would mean that there is no upper bound.
+        var end = KeyEncoding.GetBytes(key);
+        return end is [] or [0] ? Between("\u0001", "\u0001") : this with { End = end };
+    }
+
     /// <summary>Compares the bytes of both bounds.</summary>
     public bool Equals(KeyRange other) =>
         Start.Span.SequenceEqual(other.Start.Span) && End.Span.SequenceEqual(other.End.Span);

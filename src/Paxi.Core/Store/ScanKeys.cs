@@ -1,3 +1,5 @@
+using Paxi.Actors.StateMachines;
+
 namespace Paxi.Actors.Store;
 
 /// <summary>
@@ -22,7 +24,17 @@ internal sealed record ScanKeys(KeyRange Range) : StoreCommand
     /// <summary>For watches: a deleted key is listed with version 0 and the revision of its delete.</summary>
     public bool WantsDeleted { get; init; }
 
+    /// <summary>Whether the page begins at the end of the range. It excludes <see cref="WantsDeleted"/>.</summary>
+    public bool Descending { get; init; }
+
     internal override StoreCode Code => StoreCode.ScanKeys;
+
+    /// <summary>Compares two keys in the order of the scan.</summary>
+    public int Compare(ObjectKey left, ObjectKey right) => Descending ? right.CompareTo(left) : left.CompareTo(right);
+
+    /// <summary>The part of the range from a key on, in the order of the scan.</summary>
+    public KeyRange RangeFrom(ReadOnlySpan<byte> key) =>
+        Descending ? Range with { End = (byte[])[.. key, 0] } : Range with { Start = key.ToArray() };
 }
 
 /// <summary>A key of a <see cref="KeyPage"/>.</summary>
@@ -30,7 +42,7 @@ internal sealed record ScanKeys(KeyRange Range) : StoreCommand
 internal readonly record struct PageKey(string Key, StoreEntry? Entry);
 
 /// <summary>The result of <see cref="ScanKeys"/>. A page may be empty although more follow.</summary>
-/// <param name="Keys">In ascending order. A key of the page's part of the range that is not listed is absent.</param>
+/// <param name="Keys">In the scan's order. A key of the page's part of the range that is not listed is absent.</param>
 /// <param name="Rest">The part of the range that follows the page; null after the last page.</param>
 internal sealed record KeyPage(IReadOnlyList<PageKey> Keys, KeyRange? Rest) : StoreResult
 {

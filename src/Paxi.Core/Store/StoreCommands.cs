@@ -80,6 +80,9 @@ public sealed record Scan(KeyRange Range) : StoreOperation
     public long MaxCreateRevision { get; init; }
 
     internal override StoreCode Code => StoreCode.Scan;
+
+    /// <summary>The part of the range that follows a key, in the direction of the scan.</summary>
+    internal KeyRange RangeAfter(string key) => Descending ? Range.Before(key) : Range.After(key);
 }
 
 /// <summary>Writes a value. The result is a <see cref="PutResult"/>.</summary>

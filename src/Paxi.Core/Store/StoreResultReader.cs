@@ -51,7 +51,7 @@ internal ref struct StoreResultReader
             Revision = _revision,
         },
         ScanKeys scan =>
-            new KeyPage(PageKeys(), _reader.Bool() ? scan.Range with { Start = _reader.Bytes().ToArray() } : null)
+            new KeyPage(PageKeys(), _reader.Bool() ? scan.RangeFrom(_reader.Bytes().Span) : null)
             { HasKeyRevisions = _reader.Bool() },
         Conditional conditional => Branch(conditional, _reader.Bool()),
         ReadChanges => new ChangesResult(Changes(), Number(), (int)Number()) { Revision = _revision },

@@ -46,9 +46,7 @@ internal static class ScanPages
             var last = page.Entries[^1].Key;
             scan = scan with
             {
-                Range = scan.Descending
-                    ? scan.Range with { End = KeyEncoding.GetBytes(last) }
-                    : scan.Range.After(last),
+                Range = scan.RangeAfter(last),
                 Limit = scan.Limit == 0 ? 0 : scan.Limit - page.Entries.Count,
             };
         }

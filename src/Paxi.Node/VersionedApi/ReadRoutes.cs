@@ -62,13 +62,14 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<K
             Limit = request.Number("limit") ?? DefaultLimit,
             Revision = request.Number("revision") ?? 0,
             KeysOnly = !request.Flag("values", byDefault: true),
+            Descending = request.Flag("descending"),
             Mode = request.Flag("stale") ? ReadMode.Any : ReadMode.Log,
         };
         request.Authorize(scan);
         if (request.Parameter("after") is { Length: > 0 } after)
         {
             scan = scan.Range.Contains(KeyEncoding.GetBytes(request.CheckKey(after)))
-                ? scan with { Range = scan.Range.After(after) }
+                ? scan with { Range = scan.RangeAfter(after) }
                 : throw ApiException.Invalid("after must be a key with the prefix");
         }
 

@@ -512,6 +512,7 @@ public sealed class BackupTests
         }
 
         Assert.Equal("0 a/1\tv\na/2\tv\n", await RunAsync(cluster, "get", "a/", "--prefix"));
+        Assert.Matches("(?s)^0 a/2.*a/1", await RunAsync(cluster, "get", "a/", "--prefix", "--descending"));
         Assert.Contains("\"count\":null", await RunAsync(cluster, "get", "a/", "--prefix", "--limit", "1", "--json"));
         Assert.Matches(
             "(?s)^0 .*\"revision\":0.*a/1.*a/2.*exported 3, .*all at one instant", await RunAsync(cluster, "export"));

@@ -293,6 +293,20 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
 
     [Theory]
     [MemberData(nameof(Protocols))]
+    public async Task A_descending_list_continues_below_its_last_key(string protocol)
+    {
+        var api = await replicas.OfAsync(protocol);
+        await Task.WhenAll(Enumerable.Range(1, 3).Select(number => api.Client.SetAsync($"newest/{number}", "v")));
+
+        var first = await api.ExpectAsync(200, "GET list/newest/?descending=true&limit=2");
+        var second = await api.ExpectAsync(200, $"GET list/newest/?descending=true&after={first["next"]}");
+
+        var entries = first["entries"]!.AsArray().Concat(second["entries"]!.AsArray());
+        Assert.Equal(["newest/3", "newest/2", "newest/1"], entries.Select(static entry => (string)entry!["key"]!));
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
     public async Task A_prefix_is_listed_without_values_and_deleted_under_a_lock(string protocol)
     {
         var api = await replicas.OfAsync(protocol);

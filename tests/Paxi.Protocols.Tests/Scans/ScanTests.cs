@@ -6,6 +6,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.StoreGates;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
 using Paxi.Tests;
 using Xunit;
 using StoreClient = Paxi.Actors.Store.StoreClient;
@@ -191,7 +192,7 @@ public sealed class ScanTests
         var (scan, reader) = (new Scan(Jobs), Reader(store));
         Scan[] scans =
         [
-            scan with { Revision = 1 }, scan with { SortBy = EntryField.ModRevision }, scan with { Descending = true },
+            scan with { Revision = 1 }, scan with { SortBy = EntryField.ModRevision },
             scan with { MinModRevision = 2 }, scan with { MaxCreateRevision = 2, CountOnly = true },
         ];
         foreach (var refused in scans)
@@ -204,6 +205,80 @@ public sealed class ScanTests
         // Clients of 0.2.0 detect the protocol this way.
         store.Refused(scan, StoreFault.NoOrder);
         Assert.Contains("no command", store.Client.Execute(new ScanKeys(Jobs) { Limit = 0 }).Error);
+    }
+
+    [Theory]
+    [InlineData(ReadMode.Log)]
+    [InlineData(ReadMode.Any)]
+    public async Task Descending_pages_begin_with_the_last_key(ReadMode mode)
+    {
+        using var store = Filled("wpaxos", "");
+        var scan = new Scan(Jobs) { Descending = true, Limit = 3, Mode = mode };
+
+        var first = store.Do<KeyPage>(new ScanKeys(KeyRange.All) { Descending = true, Limit = 2, Mode = mode });
+        var entries = await Reader(store).Ranges.ScanAsync(scan, default).ToListAsync();
+
+        Assert.Equal(["jobs0", Job(11)], first.Keys.Select(static key => key.Key));
+        var expected = Enumerable.Range(0, 12).Reverse().Where(number => number is not (3 or 4)).Select(Job);
+        Assert.Equal(expected.Select(key => (key, $"of {key}")), entries.Select(entry => (entry.Key, entry.Text)));
+    }
+
+    [Fact]
+    public async Task A_listed_key_that_turns_out_to_be_absent_does_not_shorten_a_page()
+    {
+        using var store = Filled("wpaxos", "");
+        var client = ClientIn(store, Asked.Zone);
+        var reader = new StoreClient((command, _) => Task.FromResult(DeleteLastJob(command)), TimeProvider.System);
+
+        var page = await reader.ScanPageAsync(new Scan(Jobs) { Descending = true, Limit = 2 }, default);
+
+        Assert.Equal([Job(10), Job(9)], page.Entries.Select(static entry => entry.Key));
+
+        Reply DeleteLastJob(Command command)
+        {
+            var reply = client.Execute(command);
+            if (reply.Store is not KeyPage { Keys: [var last, var other] } listed)
+            {
+                return reply;
+            }
+
+            client.Execute(new Delete(last.Key));
+            return reply with { Store = listed with { Keys = [last with { Entry = null }, other] } };
+        }
+    }
+
+    [Theory]
+    [InlineData("wpaxos", StoreFault.NotBegun)]
+    [InlineData("m2paxos", StoreFault.NoOrder)]
+    [InlineData("vpaxos", StoreFault.NoOrder)]
+    public void A_descending_scan_is_refused_unless_every_voter_supports_it(string algorithm, StoreFault fault)
+    {
+        using var store = new StoreCluster(algorithm, new ClusterOptions { SupportedLevel = 6 });
+
+        Assert.Contains("paxi upgrade finish", store.Refused(new ScanKeys(Jobs) { Descending = true }, fault));
+    }
+
+    [Fact]
+    public void Small_pages_share_a_round_trip()
+    {
+        const double RoundTrip = 100;
+        var delays = DelayDistribution.Zones(new double[,] { { 0.5, RoundTrip }, { RoundTrip, 0.5 } });
+        using var store = new StoreCluster(
+            "wpaxos", new ClusterOptions { Zones = 2, Nodes = 1, Network = new NetworkOptions { Delay = delays } });
+        var (client, answered) = (ClientIn(store, 1), 0);
+        Set(client, Job(1), "v");
+        store.Advance(2);
+        var began = store.Now;
+        Assert.Equal(Outcome.Done, client.Execute(new ScanKeys(Jobs)).Outcome);
+        var timeOfOne = store.Now - began;
+
+        for (var page = 0; page < 300; page++)
+        {
+            client.Send(new ScanKeys(Jobs), reply => answered += reply.Store is KeyPage { Keys: [_] } ? 1 : 0);
+        }
+
+        store.Advance(1.5 * timeOfOne);
+        Assert.Equal(300, answered);
     }
 
     [Fact]
@@ -219,14 +294,14 @@ public sealed class ScanTests
     {
         using var store = Filled("wpaxos", "");
         var (client, counts) = (ClientIn(store, 1), new List<int?>());
-        for (var page = 0; page < 200; page++)
+        for (var page = 0; page < 1000; page++)
         {
             var scan = new ScanKeys(Jobs) { Mode = page % 2 == 0 ? ReadMode.Log : ReadMode.Any };
             client.Send(scan, reply => counts.Add((reply.Store as KeyPage)?.Keys.Count));
         }
 
         store.Advance(1);
-        Assert.Equal(Enumerable.Repeat<int?>(10, 200), counts);
+        Assert.Equal(Enumerable.Repeat<int?>(10, 1000), counts);
     }
 
     [Theory]

@@ -9,8 +9,8 @@ namespace Paxi.Actors.Store;
 /// either local (from one replica, and possibly stale) or complete (checked with a quorum).
 /// </summary>
 /// <remarks>
-/// Without a total order, past revisions, revision filters, any order but ascending keys, and a range Scan in a
-/// transaction or in SendAsync fail with NoOrder.
+/// Without a total order, past revisions, revision filters, sorting by anything but the key, and a range Scan in a
+/// transaction or in SendAsync fail with NoOrder. Only wpaxos reads keys in descending order.
 /// <para>
 /// A scan normally moves no key to another owner. A key that is being written, or on which a replica lags, is read from
 /// its owner. That read counts for the steal policy, and in wankeeper it recalls the key's token.
@@ -77,7 +77,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
 
             scan = scan with
             {
-                Range = scan.Range.After(page.Entries[^1].Key),
+                Range = scan.RangeAfter(page.Entries[^1].Key),
                 Revision = scan.Revision == 0 ? page.Revision : scan.Revision,
             };
         }
@@ -91,14 +91,13 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
             { Revision: not 0 } => "read a past revision",
             _ when bounds != 0 => "filter by revision",
             { SortBy: not EntryField.Key } => "be sorted by anything but the key",
-            { Descending: true } => "be sorted in descending order",
             _ => null,
         };
         if (unsupported is not null)
         {
             throw StoreRefusedException.Of(StoreFault.NoOrder,
                 $"a scan cannot {unsupported}, because the protocol has no total order; "
-                + "it can read the current keys in ascending order (docs/concepts/per-object-store.md)");
+                + "it can read the current keys in key order (docs/concepts/per-object-store.md)");
         }
 
         if (scan.Limit < 0)
@@ -110,7 +109,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
 
     private async Task<ScanResult> CountAsync(Scan scan, CancellationToken cancellation)
     {
-        var (keys, count) = (scan with { CountOnly = false, KeysOnly = true, Limit = 0 }, 0L);
+        var (keys, count) = (scan with { CountOnly = false, KeysOnly = true, Descending = false, Limit = 0 }, 0L);
         await foreach (var _ in ScanAsync(keys, cancellation).ConfigureAwait(false))
         {
             count++;
@@ -120,7 +119,8 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
     }
 
     /// <summary>
-    /// Reads until there is an entry or the range ends, because callers continue after the last entry.
+    /// Reads until there is an entry or the range ends, because callers continue after the last entry. Listed keys that
+    /// turn out to be absent are replaced if the scan has a limit, so that a request for ten keys returns ten.
     /// </summary>
     private async Task<ScanResult> ReadAsync(Scan scan, CancellationToken cancellation)
     {
@@ -129,6 +129,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         {
             Limit = limit,
             KeysOnly = scan.KeysOnly,
+            Descending = scan.Descending,
             Mode = scan.Mode,
             Timeout = scan.Timeout,
             HasPriority = scan.HasPriority,
@@ -136,7 +137,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         var (entries, bytes) = (new List<StoreEntry>(), 0L);
         while (true)
         {
-            var page = await store.DoAsync<KeyPage>(command, cancellation).ConfigureAwait(false);
+            var page = await ListAsync(command, cancellation).ConfigureAwait(false);
             await foreach (var entry in EntriesAsync(scan, page, cancellation).ConfigureAwait(false))
             {
                 if (entries.Count == limit || bytes >= StoreLimits.PageBytes)
@@ -145,7 +146,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
                 }
 
                 entries.Add(entry);
-                bytes += entry.Value.Length;
+                bytes += entry.Key.Length + entry.Value.Length;
             }
 
             if (page.Rest is not { } rest)
@@ -153,7 +154,8 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
                 return new ScanResult(entries, entries.Count, HasMore: false);
             }
 
-            if (entries.Count > 0)
+            var wanted = limit == ScanKeys.MaxKeys ? 1 : limit;
+            if (entries.Count >= wanted || bytes >= ScanKeys.PageBytes / 2)
             {
                 return new ScanResult(entries, ScanResult.Uncounted, HasMore: true);
             }
@@ -161,6 +163,20 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
             // Some protocols list deleted keys too. A small limit would skip them only a few at a time.
             command = command with { Range = rest, Limit = Math.Min(4 * command.Limit, ScanKeys.MaxKeys) };
         }
+    }
+
+    private async Task<KeyPage> ListAsync(ScanKeys command, CancellationToken cancellationToken)
+    {
+        var reply = await store.SendAsync(command, cancellationToken).ConfigureAwait(false);
+
+        // A replica of the previous release (da70e9b6) only says that it cannot decode the command.
+        if (command.Descending && reply is { Store: null, FailureKind: FailureKind.Invalid })
+        {
+            var error = $"a descending scan needs every replica to be upgraded; the replica answered: {reply.Error}";
+            reply = Replies.Failed(error, FailureKind.Unsupported);
+        }
+
+        return reply.Store as KeyPage ?? throw StoreClientBase.ExceptionFor(command, reply, cancellationToken);
     }
 
     /// <summary>Yields the page's entries. Keys listed without one are read, several at a time.</summary>

@@ -152,21 +152,21 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     internal IEnumerable<ObjectKey> Keys() => Keys(KeyRange.All);
 
     /// <summary>Sorted copies of the keys of a multi-key range. Enumerate them before the next command.</summary>
-    internal IEnumerable<ObjectKey> Keys(KeyRange range)
+    internal IEnumerable<ObjectKey> Keys(KeyRange range, bool descends = false)
     {
         var walk = _keys.Between(range.Start.Span, range.End.Span, range.IsEndless);
-        while (walk.TryNext(descends: false, out var number))
+        while (walk.TryNext(descends, out var number))
         {
             yield return new ObjectKey(_keys.KeyOf(number));
         }
     }
 
-    /// <summary>Like <see cref="Keys(KeyRange)"/>, with the deleted keys if the scan wants them.</summary>
+    /// <summary>The keys of a scan in its order, with the deleted ones if it wants them.</summary>
     internal IEnumerable<ObjectKey> Keys(ScanKeys scan)
     {
         using var deleted = (scan.WantsDeleted ? _keyRevisions.DeletedFrom(scan.Range.Start.ToArray()) : [])
             .TakeWhile(key => scan.Range.Contains(key)).Select(static key => new ObjectKey(key)).GetEnumerator();
-        using var present = Keys(scan.Range).GetEnumerator();
+        using var present = Keys(scan.Range, scan.Descending).GetEnumerator();
         var (hasDeleted, hasPresent) = (deleted.MoveNext(), present.MoveNext());
         while (hasDeleted || hasPresent)
         {

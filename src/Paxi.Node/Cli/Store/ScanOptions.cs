@@ -18,25 +18,28 @@ internal sealed class ScanOptions
         "--prefix", "read all keys with the prefix KEY, which may be empty ('')");
     private readonly Option<bool> _keysOnly = StoreInputs.Flag("--keys-only", "with --prefix: print only the keys");
     private readonly Option<bool> _count = StoreInputs.Flag("--count", "with --prefix: print only the number of keys");
+    private readonly Option<bool> _descending = StoreInputs.Flag(
+        "--descending", "with --prefix: begin with the last key");
     private readonly Option<long?> _limit = StoreInputs.Number(
         "--limit", "N", "with --prefix: print at most this many keys");
     private readonly Option<long?> _revision = StoreInputs.Number(
         "--revision", "R", "read the store as of this revision");
 
-    public Option[] All => [_prefix, _keysOnly, _count, _limit, _revision];
+    public Option[] All => [_prefix, _keysOnly, _count, _descending, _limit, _revision];
 
     /// <summary>The scan that the options request; null for a basic get.</summary>
     /// <exception cref="UsageException">The options conflict.</exception>
     public Scan? Read(ParseResult parsed, string key, ReadMode? mode, Option file)
     {
-        StoreInputs.CheckNeeded(parsed, _prefix, _keysOnly, _count, _limit);
+        StoreInputs.CheckNeeded(parsed, _prefix, _keysOnly, _count, _descending, _limit);
         StoreInputs.CheckApart(parsed, _prefix, file);
-        StoreInputs.CheckApart(parsed, _count, _keysOnly, _limit);
+        StoreInputs.CheckApart(parsed, _count, _keysOnly, _descending, _limit);
         var isPrefix = parsed.GetValue(_prefix);
         return !isPrefix && parsed.GetValue(_revision) is null ? null : new Scan(StoreInputs.Range(key, isPrefix))
         {
             KeysOnly = parsed.GetValue(_keysOnly),
             CountOnly = parsed.GetValue(_count),
+            Descending = parsed.GetValue(_descending),
             Limit = parsed.GetValue(_limit) ?? 0,
             Revision = parsed.GetValue(_revision) ?? 0,
             Mode = mode,
@@ -96,7 +99,7 @@ internal sealed class ScanOptions
             // Another replica may not have reached that revision, whatever the mode of the first page was.
             scan = scan with
             {
-                Range = scan.Range.After(page.Entries[^1].Key),
+                Range = scan.RangeAfter(page.Entries[^1].Key),
                 Limit = Math.Max(0, scan.Limit - page.Entries.Count),
                 Mode = scan.Revision == 0 ? scan.Mode : ReadMode.Log,
             };

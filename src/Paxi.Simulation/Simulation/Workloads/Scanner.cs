@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Histories;
@@ -70,6 +71,7 @@ internal sealed class Scanner : IRunClient
         {
             Limit = _random.Next(3) == 0 ? 1 + _random.Next(4) : ScanKeys.MaxKeys,
             Mode = _random.Next(5) == 0 ? ReadMode.Any : ReadMode.Log,
+            Descending = _cluster.Epochs.Newest.Level >= Epoch.DescendingScanLevel && _random.Next(3) == 0,
         };
         var reads = _keys.Index()
             .Where(key => scan.Mode != ReadMode.Any && Contains(scan.Range, key.Item))
@@ -100,6 +102,7 @@ internal sealed class Scanner : IRunClient
         {
             Check(scan, page);
             _cluster.Coverage[scan.Mode == ReadMode.Any ? "local pages" : "complete pages"]++;
+            _cluster.Coverage["descending pages"] += scan.Descending ? 1 : 0;
             _cluster.Coverage["keys scanned with their values"] += page.Keys.Count(static key => key.Entry is not null);
             _cluster.Coverage["keys left to a read"] += page.Keys.Count(static key => key.Entry is null);
         }
@@ -113,10 +116,11 @@ internal sealed class Scanner : IRunClient
     {
         string? fault = page.Keys.Count > scan.Limit ? $"has more than {scan.Limit} keys"
             : page.Rest == scan.Range ? "does not advance" : null;
-        var last = "";
+        string? last = null;
         foreach (var (key, entry) in page.Keys)
         {
-            fault ??= string.CompareOrdinal(last, key) >= 0 ? $"has {key} after {last}"
+            var order = scan.Descending ? string.CompareOrdinal(key, last) : string.CompareOrdinal(last, key);
+            fault ??= last is not null && order >= 0 ? $"has {key} after {last}"
                 : !Contains(scan.Range, key) || Contains(page.Rest, key) ? $"has {key}, which is outside of it"
                 : entry is not null && !_cluster.Model.WasIssued(key, entry.Text) ? $"has a phantom value in {key}"
                 : null;
