@@ -39,7 +39,10 @@ public partial interface IPaxiClient
         StoreClient.Of(this).CountAsync(range, cancellationToken);
 
     /// <summary>Reads a key with its revisions and its lease. Returns null if the key is absent.</summary>
-    /// <remarks>If you need only the value, use <c>GetAsync</c>, which works in every protocol.</remarks>
+    /// <remarks>
+    /// It uses the client's read mode, or <c>log</c> instead of <c>any</c>. If you need only the value, use
+    /// <c>GetAsync</c>, which works in every protocol.
+    /// </remarks>
     Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellationToken = default) =>
         StoreClient.Of(this).GetEntryAsync(key, cancellationToken);
 

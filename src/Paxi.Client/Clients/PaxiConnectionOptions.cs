@@ -72,7 +72,10 @@ public sealed class PaxiConnectionOptions
     /// </summary>
     public TimeSpan? RetryInterval { get; set; }
 
-    /// <summary>The default read mode. Null uses the setting <c>read</c>, which is <c>log</c> by default.</summary>
+    /// <summary>
+    /// The default read mode. Null uses the setting <c>read</c> of the client's file or actor system, or else that of
+    /// the cluster. If the cluster's is <c>any</c>, the client uses <c>log</c>.
+    /// </summary>
     public ReadMode? Read { get; set; }
 
     /// <summary>
@@ -114,6 +117,7 @@ public sealed class PaxiConnectionOptions
         {
             HasContactPoints = File is null,
             LearnsMembers = options.LearnMembers ?? MemberOptions.Of(settings).LearnsMembers,
+            LearnsReadMode = options.Read is null && !Defaults.HasPath("read") && !settings.Written.HasPath("read"),
             Zone = options.Zone,
         });
     }

@@ -51,7 +51,9 @@ internal sealed class StoreClient : StoreClientBase
 
     public override async Task<Reply> SendAsync(StoreCommand command, CancellationToken cancellation)
     {
-        var sent = command.Mode is null ? command with { Mode = ReadMode.Log } : command;
+        var sent = command is { Mode: null, NeedsLinearizableDefault: false }
+            ? command with { Mode = ReadMode.Log }
+            : command;
         var reply = await KeyLeases.SendAsync(sent, cancellation).ConfigureAwait(false);
         if (!_hasSeenRevisions && reply.Store is { Revision: > 0 })
         {
@@ -110,7 +112,8 @@ internal sealed class StoreClient : StoreClientBase
     public async Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation)
     {
         var scan = new Scan(KeyRange.Of(key));
-        var found = await DoAsync<ScanResult>(scan, cancellation).ConfigureAwait(false);
+        var read = scan with { NeedsLinearizableDefault = true };
+        var found = await DoAsync<ScanResult>(read, cancellation).ConfigureAwait(false);
         if (found.Entries is [{ ModRevision: 0 }])
         {
             // A client that may not write keeps the entry without a revision, on which no condition will hold.

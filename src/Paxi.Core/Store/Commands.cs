@@ -20,6 +20,13 @@ public abstract record Command : INoSerializationVerificationNeeded
     /// unknown outcome.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
+
+    /// <summary>Whether the client's default read mode applies only if it is linearizable.</summary>
+    internal bool NeedsLinearizableDefault { get; init; }
+
+    /// <summary>The mode of this read in a client with the given default.</summary>
+    internal ReadMode ModeOr(ReadMode byDefault) =>
+        Mode ?? (NeedsLinearizableDefault && byDefault == ReadMode.Any ? ReadMode.Log : byDefault);
 }
 
 /// <summary>A command of the key-value store.</summary>

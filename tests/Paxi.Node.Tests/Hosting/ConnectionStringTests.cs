@@ -96,6 +96,27 @@ public sealed class ConnectionStringTests
         }
     }
 
+    [Theory]
+    [InlineData("leader", "", "leader")]
+    [InlineData("leader", ",read=log", "log")]
+    [InlineData("any", "", "log")]
+    public async Task A_client_without_a_read_mode_adopts_a_linearizable_one(
+        string ofCluster, string option, string expected)
+    {
+        await using var cluster = new TestCluster(1, $"journal = memory, read = {ofCluster}");
+        await cluster.StartAsync(1);
+        await using var client = Connect(
+            new() { ConnectionString = $"127.0.0.1:{cluster.Settings.Replicas[0].Remote.Port}{option}" });
+        await client.SetAsync("k", "v");
+
+        // The list follows the description of the cluster, from which the mode is learned first.
+        await UntilListedAsync(cluster, client, [.. cluster.Settings.Replicas]);
+
+        var status = await client.Actor.Ask<RoleStatus>(StatusQuery.Instance, Timeout);
+        Assert.Contains(KeyValuePair.Create("read", expected), status.Values);
+        Assert.Equal("v", (await client.GetEntryAsync("k"))!.Text);
+    }
+
     private static PaxiClient Connect(PaxiConnectionOptions options)
     {
         options.Timeout = Timeout;

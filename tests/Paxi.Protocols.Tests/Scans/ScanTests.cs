@@ -258,6 +258,26 @@ public sealed class ScanTests
         Assert.Contains("paxi upgrade finish", store.Refused(new ScanKeys(Jobs) { Descending = true }, fault));
     }
 
+    [Theory]
+    [InlineData(ReadMode.Leader, ReadMode.Leader)]
+    [InlineData(ReadMode.Any, ReadMode.Log)]
+    public async Task An_entry_is_read_in_the_default_mode_unless_that_is_stale(ReadMode byDefault, ReadMode expected)
+    {
+        using var store = new StoreCluster("wpaxos");
+        var modes = new List<ReadMode>();
+        var reader = new StoreClient(
+            (command, _) =>
+            {
+                modes.Add(command.ModeOr(byDefault));
+                return Task.FromResult(store.Client.Execute(command));
+            },
+            TimeProvider.System);
+
+        Assert.Null(await reader.GetEntryAsync("absent", default));
+
+        Assert.Equal([expected], modes);
+    }
+
     [Fact]
     public void Small_pages_share_a_round_trip()
     {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Remote;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Discovery;
 using Paxi.Actors.Remoting;
 
@@ -72,6 +73,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
     /// <summary>The list last sent to the client. It is empty while the first commands wait for it.</summary>
     private ImmutableArray<Member> _listed;
+    private ReadMode _readMode = ReadMode.Log;
     private int _failures;
     private TimeSpan _explorationDelay = ReconnectDelay;
     private byte _explorationTurn;
@@ -171,6 +173,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
                 break;
         }
 
+        PublishReadMode();
         Publish(isOverdue: message is StartupOver);
         if (!IsDescribing && _replicasToAsk.TryDequeue(out var source))
         {
@@ -183,6 +186,22 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
             // Clients that stay in step would get the same replicas from a round-robin balancer each time.
             var delay = _explorationDelay * (1 - (Random.Shared.NextDouble() / 4));
             Timers.StartSingleTimer(nameof(ExplorationDue), new ExplorationDue(), delay);
+        }
+    }
+
+    private void PublishReadMode()
+    {
+        // Only the application may accept stale reads, so a cluster's default of any is not adopted.
+        var mode = _table.Info?.Settings.GetValueOrDefault("read") switch
+        {
+            "leader" => ReadMode.Leader,
+            "quorum" => ReadMode.Quorum,
+            _ => ReadMode.Log,
+        };
+        if (_options.LearnsReadMode && mode != _readMode)
+        {
+            _readMode = mode;
+            Context.Parent.Tell(new LearnedReadMode(mode));
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 
 namespace Paxi.Actors.Clients;
@@ -19,6 +20,9 @@ internal sealed record MemberOptions
     /// <summary>The client's zone. Null means the first address's zone if it has an ID, or else the nearest.</summary>
     public int? Zone { get; init; }
 
+    /// <summary>Whether the client was given no read mode, and so uses the cluster's.</summary>
+    public bool LearnsReadMode { get; init; }
+
     public static MemberOptions Of(PaxiSettings settings) =>
         new() { LearnsMembers = settings.Section.GetBoolean("client.learn-members", true) };
 }
@@ -34,6 +38,9 @@ internal readonly record struct Member(ReplicaId Id, Address Address)
     /// <param name="index">The position of the contact point, from 0. The IDs have the same order as text.</param>
     public static ReplicaId Placeholder(int index) => new(UnknownZone, (ushort)(100 + index));
 }
+
+/// <summary>The default read mode that a client uses from now on.</summary>
+internal sealed record LearnedReadMode(ReadMode Mode) : INoSerializationVerificationNeeded;
 
 /// <summary>The replicas that a client uses from now on, starting with those of its zone. It is never empty.</summary>
 internal sealed record MemberList(ImmutableArray<Member> Members) : INoSerializationVerificationNeeded;

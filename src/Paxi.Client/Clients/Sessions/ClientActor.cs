@@ -154,6 +154,9 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
             case MemberList list when _sessions.Length > 0:
                 OnMembers(list, now);
                 break;
+            case LearnedReadMode learned:
+                _settings = _settings with { ReadMode = learned.Mode };
+                break;
             case MemberFinder.RefreshDue when _sessions.Length > 0:
                 Sender.Tell(new MemberFinder.Refresh(_remote!.Find(_sessions[0].Target)));
                 break;
@@ -574,6 +577,7 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
             new("done", Text(_outcomeCounts[(int)Outcome.Done])),
             new("failed", Text(_outcomeCounts[(int)Outcome.Failed])),
             new("unknown", Text(_outcomeCounts[(int)Outcome.Unknown])),
+            new("read", _settings.ReadMode.ToString().ToLowerInvariant()),
             .. members,
         ]);
 

@@ -180,7 +180,7 @@ internal sealed class PendingCommand
     public void Accept(ClientSettings settings, long now)
     {
         var isReadOnly = KeyValueCodec.IsReadOnly(Command!);
-        Mode = isReadOnly ? Command!.Mode ?? settings.ReadMode : ReadMode.Log;
+        Mode = isReadOnly ? Command!.ModeOr(settings.ReadMode) : ReadMode.Log;
         IsRead = isReadOnly && (Mode != ReadMode.Log || Command is not Invoke);
         IsHeld = Mode == ReadMode.Any && Command is ReadChanges read && WatchHold.ChannelOf(read) is not null;
         var start = Command is StoreCommand retried ? now - retried.TimeSpent.Ticks : now;

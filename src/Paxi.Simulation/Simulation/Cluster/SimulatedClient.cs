@@ -133,7 +133,7 @@ public sealed class SimulatedClient
         var body = Digest(conditional ?? command, isMarked: conditional is not null
             || (command is Conditional && !_cluster.Protocol.Promises.OneLog));
         var number = session ?? (_free.TryPop(out var free) ? free : _next++);
-        var mode = KeyValueCodec.IsReadOnly(command) ? command.Mode ?? _readMode : ReadMode.Log;
+        var mode = KeyValueCodec.IsReadOnly(command) ? command.ModeOr(_readMode) : ReadMode.Log;
         var issued = _cluster.StoreCheck is null && HistoryCommands.ToOperation(command) is { } operation
             ? operation with { Client = number }
             : null;
