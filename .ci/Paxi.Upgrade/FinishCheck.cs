@@ -2,10 +2,10 @@ using System.Net;
 
 namespace Paxi.Upgrade;
 
-/// <summary>Finishing succeeds only if all voters are upgraded, and is suggested only for wpaxos.</summary>
+/// <summary>Finishing succeeds only if all voters are upgraded, and is suggested only for protocols with levels.</summary>
 internal sealed class FinishCheck(Replicas replicas, string after, Progress progress)
 {
-    private bool HasLevels => replicas.Algorithm == "wpaxos";
+    private bool HasLevels => replicas.Algorithm is "paxos" or "raft" or "wpaxos";
 
     public async Task TryInMixedClusterAsync(int outdated)
     {

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 
@@ -216,6 +217,14 @@ internal sealed class StoreAdmission(
         if (code == StoreCode.ScanKeys)
         {
             return new(Route.Scan, body[^command.Length..]);
+        }
+
+        if (context.Epoch.Level < Epoch.AdditionsLevel && StoreBodies.Adds(command))
+        {
+            return protocol.Promises.HasLevels
+                ? new(Route.Refuse, StoreRefusals.Body(StoreFault.NotBegun, StoreRefusals.NoAdditionsYet))
+                : new(Route.Refuse, StoreRefusals.Body(StoreFault.NoOrder,
+                    $"{protocol.Name} has no additions; they need paxos, raft or wpaxos"), CommandStatus.Invalid);
         }
 
         var level = LevelNeededBy(code, command);

@@ -61,6 +61,9 @@ internal sealed class AdminRequests(
             case EnableWriteLimits:
                 roles?.FindRole(KernelRoles.Gateway)?.Forward(message);
                 break;
+            case RaiseFloors when !protocol.Promises.PlacementRules:
+                actor.Sender.Tell(ChangeEnded.Refused(epoch, $"{protocol.Name} has no floors; they need wpaxos"));
+                break;
             case RaiseFloors:
                 (phase as WithEpochs)?.Epochs.Forward(message);
                 break;

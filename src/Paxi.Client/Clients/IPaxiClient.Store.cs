@@ -66,6 +66,18 @@ public partial interface IPaxiClient
     Task<PutResult> PutAsync(Put put, CancellationToken cancellationToken = default) =>
         StoreClient.Of(this).DoAsync<PutResult>(put, cancellationToken);
 
+    /// <summary>
+    /// Atomically adds to the number in a key, and returns the sum. The value is a signed 64-bit integer as decimal
+    /// text, and an absent key counts as 0. The key keeps its lease, whose time to live does not restart.
+    /// </summary>
+    /// <param name="amount">A negative amount subtracts.</param>
+    /// <exception cref="StoreRefusedException">
+    /// With <see cref="StoreFault.NotANumber"/> or <see cref="StoreFault.Overflow"/>: the key is unchanged.
+    /// </exception>
+    /// <exception cref="PaxiUnknownOutcomeException">The amount was or will be added at most once.</exception>
+    Task<long> AddAsync(string key, long amount = 1, CancellationToken cancellationToken = default) =>
+        StoreClient.Of(this).AddAsync(key, amount, cancellationToken);
+
     /// <summary>Deletes all keys of a range. With a total order, it does so atomically, in one revision.</summary>
     /// <remarks>
     /// Without a total order, as on <c>wpaxos</c>, it scans the range and deletes each key separately. That needs

@@ -58,6 +58,10 @@ public sealed partial class PaxiClient
         Store.DoAsync<PutResult>(put, cancellationToken);
 
     /// <inheritdoc/>
+    public Task<long> AddAsync(string key, long amount = 1, CancellationToken cancellationToken = default) =>
+        Store.AddAsync(key, amount, cancellationToken);
+
+    /// <inheritdoc/>
     public Task<DeleteResult> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
         Store.DeleteRangeAsync(range, cancellationToken);
 

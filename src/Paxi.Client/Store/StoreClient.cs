@@ -109,6 +109,9 @@ internal sealed class StoreClient : StoreClientBase
     public async Task<long> CountAsync(KeyRange range, CancellationToken cancellation) =>
         (await ScanPageAsync(new Scan(range) { CountOnly = true }, cancellation).ConfigureAwait(false)).Count;
 
+    public async Task<long> AddAsync(string key, long amount, CancellationToken cancellationToken) =>
+        (await DoAsync<AddResult>(new Add(key, amount), cancellationToken).ConfigureAwait(false)).Value;
+
     public async Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation)
     {
         var scan = new Scan(KeyRange.Of(key));

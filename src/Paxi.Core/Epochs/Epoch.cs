@@ -21,6 +21,9 @@ public sealed record Epoch
     /// <summary>The <see cref="Level"/> from which every voter can answer a query for a descending scan.</summary>
     internal const int DescendingScanLevel = 7;
 
+    /// <summary>The <see cref="Level"/> from which the store accepts additions.</summary>
+    internal const int AdditionsLevel = 7;
+
     private const int MinVoterBytes = 4;
 
     /// <summary>The format of an epoch with a placement. The format without one has no number.</summary>
@@ -79,7 +82,7 @@ public sealed record Epoch
 
     /// <summary>
     /// The formats that the protocol may use because every voter supports them. It is 0 or at least 5, and never falls.
-    /// It is 0 in a protocol without placement rules. Each new format takes the next value, which is stored in a byte.
+    /// It is 0 in a protocol without such levels. Each new format takes the next value, which is stored in a byte.
     /// </summary>
     internal int Level { get; init; }
 

@@ -54,7 +54,8 @@ internal sealed class EntryLimits
         !StoreBodies.IsLarge(body) ? Base : body[0] == (byte)StoreCode.Large ? Large : Extended;
 
     /// <summary>Whether the wrapper may contain such a command. The code of a plain command is none.</summary>
-    public bool Wraps(StoreCode code) => code is StoreCode.None or StoreCode.Put or StoreCode.Conditional
+    public bool Wraps(StoreCode code) =>
+        code is StoreCode.None or StoreCode.Put or StoreCode.Add or StoreCode.Conditional
         || (IsExtended && code is StoreCode.DeleteRange or StoreCode.RestoreEntries);
 
     public bool AllowsBytesOf(ReadOnlySpan<byte> key) => IsExtended || Utf8.IsValid(key);
@@ -87,6 +88,7 @@ internal sealed class EntryLimits
         Set set => ForEntry(set.Key, set.Value.Length),
         Get or Delete or GetHistory => ForEntry(((KeyCommand)command).Key, 0),
         Put put => ForEntry(put.Key, put.Value.Length),
+        Add add => ForEntry(add.Key, 0),
         CompareAndSet swap => ForEntry(swap.Key, Math.Max(swap.Value.Length, swap.Expected?.Length ?? 0)),
         Transact transaction => ForAll(transaction.Commands, Base, depth, ref parts),
         Conditional conditional when depth <= StoreLimits.Depth => ForBranches(conditional, depth, ref parts),

@@ -74,6 +74,7 @@ internal static class SingleKeys
         StoreCommand command, bool hasRevisions, SortedDictionary<ObjectKey, bool> keys) => command switch
         {
             Put put => (hasRevisions || put.Lease == 0) && Add(KeyEncoding.GetBytes(put.Key), true, keys),
+            Add add => hasRevisions && Add(KeyEncoding.GetBytes(add.Key), true, keys),
             ExpireKey expire => Add(expire.Key.Span, true, keys),
             TrimKey trim => Add(trim.Key.Span, true, keys),
             GetRetention or SetRetention => keys.TryAdd(RetentionObject, command is SetRetention),

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
@@ -70,6 +71,13 @@ internal static class StoreBodies
         }
     }
 
+    /// <summary>Whether it is an <see cref="Add"/>, or a valid transaction that has one. Never throws.</summary>
+    public static bool Adds(ReadOnlySpan<byte> body) => InnerCodeOf(body) == StoreCode.Add
+        || (body.IndexOf(Signature) > 0 && Adds(TryConditional(body)));
+
+    /// <summary>Whether it is an <see cref="Add"/>, or a transaction that has one in any branch.</summary>
+    public static bool Adds(Command? command) => Adds(command, 1);
+
     /// <summary>Whether it is a <see cref="SetRetention"/> whose first field, the history's size, is set.</summary>
     public static bool SetsHistory(ReadOnlySpan<byte> body) =>
         CodeOf(body) == StoreCode.SetRetention && body[(1 + Signature.Length)..] is [not 0, ..];
@@ -111,6 +119,7 @@ internal static class StoreBodies
         try
         {
             return CodeOf(body) is StoreCode.Put or StoreCode.DeleteRange or StoreCode.Scan or StoreCode.Conditional
+                    or StoreCode.Add
                 && SingleKeys.WithRevisions(StoreCommandReader.Read(body.ToArray())) is not null;
         }
         catch (InvalidCommandException)
@@ -182,6 +191,13 @@ internal static class StoreBodies
     public static bool IsReadOnly(StoreCommand command) => command is Conditional conditional
         ? OnlyReads(conditional, 1)
         : StoreCommandTable.Of(command).Access == StoreAccess.Reads;
+
+    private static bool Adds(Command? command, int depth) => command is Add
+        || (command is Conditional conditional && depth <= StoreLimits.Depth
+            && (AnyAdds(conditional.Then, depth + 1) || AnyAdds(conditional.Else, depth + 1)));
+
+    private static bool AnyAdds(IReadOnlyList<StoreOperation> branch, int depth) =>
+        branch.Any(part => Adds(part, depth));
 
     private static bool IsKeyed(ReadOnlySpan<byte> body) =>
         body is [(byte)StoreCode.Keyed, ..] && body[1..].StartsWith(Signature);

@@ -44,7 +44,7 @@ internal ref struct StoreCommandReader
         ? new TrimVersions(limit)
         : new TrimKey(new ObjectKey(_reader.Bytes().Span), int.CreateSaturating(limit));
 
-    private StoreCommand Command()
+    private StoreCode Code()
     {
         var code = (StoreCode)_reader.Byte();
         foreach (var expected in code > StoreCode.Tick ? StoreBodies.Signature : [])
@@ -55,6 +55,12 @@ internal ref struct StoreCommandReader
             }
         }
 
+        return code;
+    }
+
+    private StoreCommand Command()
+    {
+        var code = Code();
         return code switch
         {
             StoreCode.Begin or StoreCode.MarkedBegin =>
@@ -87,28 +93,28 @@ internal ref struct StoreCommandReader
     private StoreOperation Operation(StoreCode code, int depth) => code switch
     {
         StoreCode.Put => Put(_reader.Byte(7)),
+        StoreCode.Add => new Add(Key(), Number()),
         StoreCode.DeleteRange => Delete(_reader.Byte(_limits.IsExtended ? (byte)3 : (byte)1)),
         StoreCode.Scan => Scan(_reader.Byte(7), (EntryField)_reader.Byte()),
         StoreCode.Conditional => Branches(depth),
         _ => throw Malformed(),
     };
 
-    private Put Put(byte flags)
+    private string Key()
     {
         var key = _reader.Bytes().Span;
-        if (!_limits.AllowsBytesOf(key))
-        {
-            throw new InvalidCommandException("a key is UTF-8 text; this one is not");
-        }
-
-        return new Put(KeyEncoding.GetString(key), _reader.Bytes())
-        {
-            Lease = Number(),
-            WantsPrevious = (flags & 1) != 0,
-            KeepsValue = (flags & 2) != 0,
-            KeepsLease = (flags & 4) != 0,
-        };
+        return _limits.AllowsBytesOf(key)
+            ? KeyEncoding.GetString(key)
+            : throw new InvalidCommandException("a key is UTF-8 text; this one is not");
     }
+
+    private Put Put(byte flags) => new(Key(), _reader.Bytes())
+    {
+        Lease = Number(),
+        WantsPrevious = (flags & 1) != 0,
+        KeepsValue = (flags & 2) != 0,
+        KeepsLease = (flags & 4) != 0,
+    };
 
     private DeleteRange Delete(byte flags) =>
         new(Range()) { WantsPrevious = (flags & 1) != 0, IsBulk = (flags & 2) != 0 };
@@ -155,7 +161,7 @@ internal ref struct StoreCommandReader
         var operations = new StoreOperation[Parts()];
         for (var index = 0; index < operations.Length; index++)
         {
-            operations[index] = Operation((StoreCode)_reader.Byte(), depth + 1);
+            operations[index] = Operation(Code(), depth + 1);
         }
 
         return operations;

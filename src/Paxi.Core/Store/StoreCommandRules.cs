@@ -93,6 +93,9 @@ internal static class StoreCommandRules
             case Put put:
                 Check(put, limits);
                 break;
+            case Add add:
+                CheckKey(add.Key, limits);
+                break;
             case DeleteRange delete:
                 Check(delete.Range, ref tally);
                 break;
@@ -131,16 +134,20 @@ internal static class StoreCommandRules
         }
     }
 
-    private static void Check(Put put, EntryLimits limits)
+    private static void CheckKey(string key, EntryLimits limits)
     {
-        var bytes = limits.Measure(put.Key);
+        var bytes = limits.Measure(key);
         if (bytes == 0 || bytes > limits.KeyBytes)
         {
             throw bytes == 0
                 ? new InvalidCommandException(limits.KeyError(0))
                 : StoreRefusals.Of(StoreFault.TooLarge, limits.KeyError(bytes));
         }
+    }
 
+    private static void Check(Put put, EntryLimits limits)
+    {
+        CheckKey(put.Key, limits);
         Check(put.Value, limits);
         Require(!put.KeepsValue || put.Value.IsEmpty, "a put that keeps the value has none of its own");
         Require(!put.KeepsLease || put.Lease == 0, "a put that keeps the lease has none of its own");

@@ -58,6 +58,10 @@ internal enum StoreCode : byte
 
     /// <summary>Not a command. It introduces the limit on versions in a <see cref="Keyed"/> wrapper.</summary>
     VersionLimit = 34,
+    Add = 35,
+
+    /// <summary>Not a command. It announces an <see cref="Add"/> in a <see cref="StoreRequest"/>.</summary>
+    Additions = 36,
 
     /// <summary>A gateway answers it, so it is in no log.</summary>
     ScanKeys = 40,
@@ -86,6 +90,7 @@ internal static class StoreCommandTable
         StoreCode.Conditional => new(Revisions, StoreAccess.Varies, StoreGrowth.Varies, Client, "txn"),
         StoreCode.MarkedConditional => new(Revisions, StoreAccess.Varies, StoreGrowth.None, Gateway, "txn"),
         StoreCode.Put => new(Revisions, Writes, StoreGrowth.Data, Client, "put"),
+        StoreCode.Add => new(Revisions, Writes, StoreGrowth.Data, Client, "add"),
         StoreCode.DeleteRange => new(Revisions, Writes, StoreGrowth.None, Client, "delete_range"),
         StoreCode.Scan => new(Revisions, Reads, StoreGrowth.None, Client, "scan"),
         StoreCode.Compact => new(Revisions, Writes, StoreGrowth.None, Client, "compact"),
@@ -107,7 +112,8 @@ internal static class StoreCommandTable
         StoreCode.Large => new(LargeEntries, StoreAccess.Varies, StoreGrowth.Varies, Client, "large"),
         StoreCode.Extended => new(Extended, StoreAccess.Varies, StoreGrowth.Varies, Client, "extended"),
         StoreCode.ScanKeys => new(PerKey, Reads, StoreGrowth.None, Client, "scan"),
-        StoreCode.None or StoreCode.RevisionFloor or StoreCode.CreationFloors or StoreCode.VersionLimit => s_noCommand,
+        StoreCode.None or StoreCode.RevisionFloor or StoreCode.CreationFloors or StoreCode.VersionLimit
+            or StoreCode.Additions => s_noCommand,
     };
 #pragma warning restore CS8524
 

@@ -12,9 +12,10 @@ namespace Paxi.Actors.Store;
 /// begin       := history-bytes, lease-seed
 /// conditional := only-reads (0 | 1), branches
 /// branches    := condition*, operation*, operation*
-/// operation   := code, put | delete | scan | branches
+/// operation   := code, put | add | delete | scan | branches
 /// condition   := range, field byte, relation byte, number, value
 /// put         := flags (previous, keeps value, keeps lease), key, value, lease
+/// add         := signature, key, amount
 /// delete      := flags (previous, bulk), range
 /// scan        := flags (keys only, count only, descending), field byte, range, revision, limit,
 ///                min and max mod, min and max create
@@ -81,6 +82,10 @@ internal static class StoreCommandWriter
                 KeyEncoding.Write(put.Key, writer);
                 writer.Bytes(put.Value.Span);
                 Numbers(writer, put.Lease);
+                break;
+            case Add add:
+                KeyEncoding.Write(add.Key, writer);
+                Numbers(writer, add.Amount);
                 break;
             case DeleteRange delete:
                 Flags(writer, delete.WantsPrevious, delete.IsBulk);

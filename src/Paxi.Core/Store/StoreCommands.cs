@@ -124,6 +124,16 @@ public sealed record Put(string Key, ReadOnlyMemory<byte> Value) : StoreOperatio
     internal override StoreCode Code => StoreCode.Put;
 }
 
+/// <summary>
+/// Adds to the number in a key. The value is a signed 64-bit integer as decimal text, and an absent key counts as 0.
+/// The key keeps its lease, whose time to live does not restart. The result is an <see cref="AddResult"/>.
+/// </summary>
+/// <param name="Amount">A negative amount subtracts.</param>
+public sealed record Add(string Key, long Amount) : StoreOperation
+{
+    internal override StoreCode Code => StoreCode.Add;
+}
+
 /// <summary>Deletes all keys in a range, in one revision. The result is a <see cref="DeleteResult"/>.</summary>
 public sealed record DeleteRange(KeyRange Range) : StoreOperation
 {

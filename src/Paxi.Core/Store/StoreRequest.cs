@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Store;
 
@@ -8,8 +9,10 @@ namespace Paxi.Actors.Store;
 /// stored log has a prefixed command, every replica rejects it and stores the same error in its sessions. The prefix
 /// also distinguishes these commands from those of a custom state machine.
 /// <code>
-/// request := mark{12}, command
+/// request := mark{12}, [Additions], command
 /// </code>
+/// A gateway of the previous release (da70e9b6) does not look inside a transaction. It takes
+/// <see cref="StoreCode.Additions"/> for an unknown command, and so keeps an <see cref="Add"/> out of the log.
 /// </summary>
 internal static class StoreRequest
 {
@@ -30,5 +33,20 @@ internal static class StoreRequest
     public static bool IsOne(ReadOnlySpan<byte> body) =>
         body is [UnusedOpcode, ..] && body.Length > Mark.Length && body.StartsWith(Mark);
 
-    public static ReadOnlyMemory<byte> CommandOf(ReadOnlyMemory<byte> request) => request[Mark.Length..];
+    public static ReadOnlyMemory<byte> CommandOf(ReadOnlyMemory<byte> request) =>
+        request[(request.Span[Mark.Length..] is [(byte)StoreCode.Additions, _, ..] ? Mark.Length + 1 : Mark.Length)..];
+
+    /// <summary>Writes the prefix of the command, if it needs one.</summary>
+    public static void WritePrefix(Command command, WireWriter writer)
+    {
+        if (IsNeededBy(command))
+        {
+            writer.Raw(Mark);
+        }
+
+        if (StoreBodies.Adds(command))
+        {
+            writer.Byte((byte)StoreCode.Additions);
+        }
+    }
 }

@@ -7,6 +7,7 @@ namespace Paxi.Actors.Store;
 /// encoded as in commands.
 /// <code>
 /// put         := 0 | 1 entry
+/// add         := sum
 /// delete      := deleted, (1 entry)*, 0
 /// scan        := count, (1 entry)*, 0, flags (more, has a binary key)
 /// scan-keys   := (1 key, 0 | 1 state)*, 0, 0 | 1 start of the rest, has key revisions (0 | 1)
@@ -45,6 +46,7 @@ internal ref struct StoreResultReader
     private StoreResult Result(StoreCommand command) => command switch
     {
         Put => new PutResult(_reader.Bool() ? State(Key()) : null) { Revision = _revision },
+        Add => new AddResult(Number()) { Revision = _revision },
         DeleteRange => new DeleteResult(Number(), Entries()) { Revision = _revision },
         Scan => new ScanResult(Count: Number(), Entries: Entries(), HasMore: (_reader.Byte(3) & 1) != 0)
         {

@@ -58,6 +58,10 @@ public sealed record PutResult(StoreEntry? Previous) : StoreResult
     public long GrantedLease { get; init; }
 }
 
+/// <summary>The result of an <see cref="Add"/>.</summary>
+/// <param name="Value">The number in the key after the addition.</param>
+public sealed record AddResult(long Value) : StoreResult;
+
 /// <summary>The result of a <see cref="DeleteRange"/>.</summary>
 public sealed record DeleteResult(long Deleted, IReadOnlyList<StoreEntry> Previous) : StoreResult;
 
@@ -148,4 +152,10 @@ public enum StoreFault : byte
 
     /// <summary>The lease has a key for which the user lacks the permission.</summary>
     Denied,
+
+    /// <summary>The key of an <see cref="Add"/> does not hold a signed 64-bit integer as decimal text.</summary>
+    NotANumber,
+
+    /// <summary>The sum of an <see cref="Add"/> does not fit into a signed 64-bit integer.</summary>
+    Overflow,
 }

@@ -41,6 +41,7 @@ internal sealed class ApiEndpoint
             new("GET", "/v1/kv/{key}", ["stale"], [ifMatch, ifNoneMatch], reads.GetAsync),
             new("PUT", "/v1/kv/{key}", ["ttl"], [ifMatch, ifNoneMatch, handle], writes.PutAsync) { HasBody = true },
             new("DELETE", "/v1/kv/{key}", [], [ifMatch, handle], writes.DeleteAsync),
+            new("POST", "/v1/add/{key}", ["amount"], [handle], writes.AddAsync),
             new("POST", "/v1/renew/{key}", [], [ifMatch], writes.RenewAsync),
             new("GET", "/v1/list/{prefix}", ["after", "descending", "limit", "revision", "stale", "values"], [],
                 reads.ListAsync),

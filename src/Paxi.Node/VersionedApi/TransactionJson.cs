@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Paxi.Actors.Store;
@@ -8,6 +9,8 @@ namespace Paxi.Node.VersionedApi;
 /// <summary>Transactions in JSON. An unknown property is an error, because it may be a misspelled condition.</summary>
 internal static class TransactionJson
 {
+    public const string AmountRule = "amount must be a signed 64-bit integer, such as 1 or -5";
+
     private static readonly JsonDocumentOptions Options = new() { AllowDuplicateProperties = false };
 
     /// <exception cref="ApiException">The body is not a transaction.</exception>
@@ -60,12 +63,20 @@ internal static class TransactionJson
             {
                 json.WriteNumber("revision", one.Revision);
             }
+            else if (one is AddResult sum)
+            {
+                Write(json, sum);
+            }
 
             json.WriteEndObject();
         }
 
         json.WriteEndArray();
     }
+
+    /// <summary>The sum is text, like any value. Many JSON parsers would round a number above 2^53.</summary>
+    public static void Write(Utf8JsonWriter json, AddResult sum) =>
+        json.WriteString(EntryJson.Text, sum.Value.ToString(CultureInfo.InvariantCulture));
 
     private static Condition ConditionOf(JsonElement item, string key)
     {
@@ -98,9 +109,15 @@ internal static class TransactionJson
             {
                 TimeToLive = ApiRequest.TimeToLive(TryGet(item, "ttl", out var ttl) ? ttl.ToString() : null),
             },
-            _ => throw new FormatException("op must be get, put or delete"),
+            "add" => new Add(key, TryGet(item, "amount", out var amount) ? AmountOf(amount) : 1),
+            _ => throw new FormatException("op must be get, put, add or delete"),
         };
-        RequireOnly(item, operation is Put ? ["op", "key", EntryJson.Text, EntryJson.Binary, "ttl"] : ["op", "key"]);
+        RequireOnly(item, operation switch
+        {
+            Put => ["op", "key", EntryJson.Text, EntryJson.Binary, "ttl"],
+            Add => ["op", "key", "amount"],
+            _ => ["op", "key"],
+        });
         return operation;
     }
 
@@ -112,6 +129,11 @@ internal static class TransactionJson
         number.ValueKind == JsonValueKind.Number && number.TryGetInt64(out var revision)
             ? revision
             : throw new FormatException("revision must be a whole number without quotes or a decimal point");
+
+    private static long AmountOf(JsonElement number) =>
+        number.ValueKind == JsonValueKind.Number && number.TryGetInt64(out var amount)
+            ? amount
+            : throw new FormatException($"{AmountRule}, without quotes");
 
     private static string KeyOf(JsonElement item) =>
         TryGet(item, "key", out var key) && key.ValueKind == JsonValueKind.String

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
@@ -26,6 +27,17 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
             EntityTags.Set(request, result.Revision);
             request.Context.Response.StatusCode = StatusCodes.Status204NoContent;
         }
+    }
+
+    public async Task AddAsync(ApiRequest request)
+    {
+        var text = request.Parameter("amount") ?? "1";
+        var add = long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var amount)
+            ? new Add(request.Key(), amount)
+            : throw ApiException.Invalid(TransactionJson.AmountRule);
+        var sum = (AddResult)(await ExecuteAsync(request, new([], [add], []))).Results[0];
+        await JsonBody.SendAsync(
+            request.Context, json => TransactionJson.Write(json, sum), withoutRoom: ResultsDropped.SendAsync);
     }
 
     public async Task DeleteAsync(ApiRequest request)

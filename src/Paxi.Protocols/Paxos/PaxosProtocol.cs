@@ -20,6 +20,7 @@ internal sealed class PaxosProtocol : IProtocol
         new(Linearizable: true, [ReadMode.Log, ReadMode.Leader, ReadMode.Quorum, ReadMode.Any], Transactions: true)
         {
             OneLog = true,
+            HasLevels = true,
             PaxosVotes = true,
             ServesWithQuorum = true,
         };

@@ -10,7 +10,8 @@ public sealed class RaftProtocol() : SimpleProtocol<RaftReplica>("raft")
     public override bool ChangesMembers => true;
 
     /// <inheritdoc/>
-    public override ProtocolPromises Promises => field ??= base.Promises with { ServesWithQuorum = true };
+    public override ProtocolPromises Promises =>
+        field ??= base.Promises with { ServesWithQuorum = true, HasLevels = true };
 
     /// <inheritdoc/>
     public override IReadOnlyList<ReplicaInvariant> Invariants =>

@@ -63,6 +63,7 @@ internal sealed class WPaxosProtocol : IProtocol
         {
             ReadModes = [ReadMode.Log, ReadMode.Leader, ReadMode.Any],
             PlacementRules = true,
+            HasLevels = true,
             OwnerLeases = true,
         },
     };
@@ -139,7 +140,7 @@ internal sealed class WPaxosProtocol : IProtocol
     /// <summary>The objects of a custom state machine are never erased.</summary>
     private WPaxosOptions OptionsOf(ReplicaContext context)
     {
-        var options = WPaxosOptions.Create(context.Settings) with { HasLevels = Promises.PlacementRules };
+        var options = WPaxosOptions.Create(context.Settings) with { HasLevels = Promises.HasLevels };
         return Sweeps && context.HasKeyValueStore ? options : options with { Reclaims = false };
     }
 

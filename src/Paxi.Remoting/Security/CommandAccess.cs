@@ -40,6 +40,7 @@ internal readonly struct CommandAccess(Caller caller, bool isClientPort = false)
         Scan scan => On(scan.Range, Permissions.Read),
         ScanKeys scan => On(scan.Range, Permissions.Read),
         Put put => On(KeyRange.Of(put.Key), ToWrite(put.WantsPrevious)),
+        Add add => On(KeyRange.Of(add.Key), Both),
         DeleteRange delete => On(delete.Range, ToWrite(delete.WantsPrevious)),
         Conditional conditional => ReadAll(conditional.When.Select(static condition => condition.Range))
             ?? CheckAll(conditional.Then) ?? CheckAll(conditional.Else),

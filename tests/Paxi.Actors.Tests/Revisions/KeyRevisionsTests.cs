@@ -48,6 +48,7 @@ public sealed class KeyRevisionsTests
 
     [Theory]
     [InlineData("000200040000")]
+    [InlineData("00030004000000")]
     [InlineData("000100040100")]
     [InlineData("000100000000")]
     [InlineData("0001000400000101")]

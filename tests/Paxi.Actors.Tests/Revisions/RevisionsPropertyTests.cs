@@ -38,7 +38,8 @@ public sealed class RevisionsPropertyTests
         }
 
         Assert.Equal(Enum.GetValues<StoreFault>()
-                .Except([StoreFault.NoOrder, StoreFault.NotBegun, StoreFault.TooLarge, StoreFault.Denied]),
+                .Except([StoreFault.NoOrder, StoreFault.NotBegun, StoreFault.TooLarge, StoreFault.Denied])
+                .Except([StoreFault.NotANumber, StoreFault.Overflow]),
             faults.Order());
     }
 

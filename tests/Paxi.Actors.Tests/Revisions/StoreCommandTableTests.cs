@@ -18,6 +18,7 @@ public sealed class StoreCommandTableTests
         new BeginRevisions(),
         new Conditional([], [new Put("new", "v")], []),
         new Put("new", "v"),
+        new Add("new", -1),
         new DeleteRange(KeyRange.All),
         new Scan(KeyRange.All),
         new Compact(2),
@@ -78,9 +79,10 @@ public sealed class StoreCommandTableTests
             {
                 Assert.Equal((number, released), ((int)code, (int)level));
             }
-            else if (code != StoreCode.None)
+            else
             {
-                Assert.InRange(level, FeatureLevel.WriteLimits + 1, FeatureLevel.Supported);
+                // The level of the epoch guards an addition.
+                Assert.Contains(code, (StoreCode[])[StoreCode.None, StoreCode.Add]);
             }
         }
     }

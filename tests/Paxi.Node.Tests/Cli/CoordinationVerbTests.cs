@@ -31,6 +31,20 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
+    public async Task Add_prints_the_sum_or_says_why_it_failed()
+    {
+        Assert.Equal("1\n", await OutAsync("add n"));
+        Assert.Equal("-4\n", await OutAsync("add n -5"));
+        Assert.Equal(42, (await RunAsync("add n 46 --json")).Json.GetProperty("sum").GetInt64());
+        Assert.Equal(2, (await RunAsync("add n 1.5")).Status);
+
+        await PutAsync("n", "one"u8.ToArray());
+        var refused = await RunAsync("add n");
+        Assert.Equal(1, refused.Status);
+        Assert.Contains("the key \"n\" does not hold a number", refused.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Get_and_delete_take_a_prefix_and_nothing_stored_drives_a_terminal()
     {
         var first = await PutAsync("a/1", "one"u8.ToArray());

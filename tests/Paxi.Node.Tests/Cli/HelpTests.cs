@@ -9,7 +9,7 @@ public sealed class HelpTests : CommandLineSpec
     [
         "up", "server", "get", "put", "delete", "cas", "history", "consensus", "owner", "status", "crash", "drop", "slow", "flaky", "partition", "shell", "simulate", "check",
         "watch", "lease", "compact", "export", "import", "backup", "restore", "init", "quota", "retention",
-        "bump-revision", "transfer-leader", "placement", "upgrade", "heal", "bootstrap",
+        "bump-revision", "transfer-leader", "placement", "upgrade", "heal", "bootstrap", "add",
     ];
 
     public static TheoryData<string> Verbs { get; } = [.. Names];
@@ -39,7 +39,7 @@ public sealed class HelpTests : CommandLineSpec
         var lines = System.Text.RegularExpressions.Regex.Replace((await RunAsync("--help")).Out, "\u001b\\[[0-9;]*m", "").Split('\n');
         Assert.All(lines, line => Assert.True(line.Length <= 80, line));
         Assert.Equal("", lines[^1]);
-        Assert.True(lines.Length - 1 <= 51, $"{lines.Length - 1} lines");
+        Assert.True(lines.Length - 1 <= 52, $"{lines.Length - 1} lines");
     }
 
     [Fact]

@@ -115,7 +115,7 @@ public sealed class ShellTests : CommandLineSpec
     public void AQuotedWordReadsBack(string word) => Assert.Equal([word], ShellWords.Split(ShellWords.Quote(word)));
 
     [Theory]
-    [InlineData("", "get put delete cas watch lease lock compact retention export import status owner history consensus members leave remove transfer-leader crash drop slow flaky partition heal quota placement upgrade help exit")]
+    [InlineData("", "get put delete cas add watch lease lock compact retention export import status owner history consensus members leave remove transfer-leader crash drop slow flaky partition heal quota placement upgrade help exit")]
     [InlineData("placement a", "apply")]
     [InlineData("c", "cas compact consensus crash")]
     [InlineData("get ", "'k 2' k1")]

@@ -46,14 +46,16 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("upgrade finish", "paxos", "---", 0)]
+    [InlineData("upgrade finish", "paxos", "777", 0)]
     [InlineData("upgrade finish", "wpaxos", "777", 0)]
     [InlineData("upgrade finish", "wpaxos", "---", 1)]
     [InlineData("upgrade", "wpaxos", "000", 1)]
     [InlineData("upgrade", "wpaxos", "7nn", 1)]
     [InlineData("upgrade", "kpaxos", "nnn", 1)]
     [InlineData("upgrade finish", "wpaxos", "yyy", 0)]
-    [InlineData("upgrade", "paxos", "---", 0)]
+    [InlineData("upgrade", "paxos", "777", 0)]
+    [InlineData("upgrade", "paxos", "000", 1)]
+    [InlineData("upgrade finish", "epaxos", "---", 0)]
     [InlineData("upgrade start", "wpaxos", "000", 2)]
     public async Task Other_cases_request_no_change(string command, string algorithm, string levels, int status)
     {
@@ -64,9 +66,9 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("upgrade", "paxos", "---")]
+    [InlineData("upgrade", "paxos", "777")]
     [InlineData("upgrade", "wpaxos", "yyy")]
-    [InlineData("upgrade finish", "paxos", "---")]
+    [InlineData("upgrade finish", "paxos", "777")]
     [InlineData("upgrade finish", "wpaxos", "yyy")]
     [InlineData("upgrade finish", "wpaxos", "000")]
     public async Task It_names_the_voters_that_may_run_another_release(string command, string algorithm, string levels)
@@ -89,12 +91,12 @@ public sealed class UpgradeVerbTests : CommandLineSpec
 
     /// <summary>The numbers are relative to the release of the command.</summary>
     [Theory]
-    [InlineData("upgrade", "paxos", "---", 0, 1, 0)]
+    [InlineData("upgrade", "paxos", "777", 0, 1, 0)]
     [InlineData("upgrade", "wpaxos", "yyy", 0, 1, 0)]
     [InlineData("upgrade", "wpaxos", "555", 0, 1, 1)]
     [InlineData("upgrade finish", "wpaxos", "555", 0, 1, 0)]
     [InlineData("upgrade", "wpaxos", "yyy", 1, 1, 1)]
-    [InlineData("upgrade", "paxos", "---", -1, 1, 1)]
+    [InlineData("upgrade", "paxos", "777", -1, 1, 1)]
     public async Task It_accepts_a_later_patch_release_on_every_voter(
         string command, string algorithm, string levels, int minor, int patch, int status)
     {
@@ -115,7 +117,7 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     public async Task The_voters_count_and_not_the_replicas_of_the_file(string voters, string? last, int status)
     {
         (_voters, _releases[2]) = (voters, last);
-        Answer("paxos", "---");
+        Answer("epaxos", "---");
 
         Assert.Equal(status, (await RunAsync("upgrade")).Status);
     }
@@ -127,7 +129,7 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     public async Task The_status_shows_each_release(string? last, string line, string? inJson)
     {
         (_releases[0], _releases[1], _releases[2]) = ("1.0.0", "1.0.0", last);
-        Answer("paxos", "---");
+        Answer("epaxos", "---");
 
         var screen = (await RunAsync("status")).Out;
         Assert.Contains($"\n{line}\n", screen, StringComparison.Ordinal);

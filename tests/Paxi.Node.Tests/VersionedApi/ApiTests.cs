@@ -32,6 +32,28 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
 
     [Theory]
     [MemberData(nameof(Protocols))]
+    public async Task An_addition_returns_the_sum_or_changes_nothing(string protocol)
+    {
+        var api = await replicas.OfAsync(protocol);
+        Assert.Equal("1", (string?)(await api.ExpectAsync(200, "POST add/sum/a"))["value"]);
+        Assert.Equal("-4", (string?)(await api.ExpectAsync(200, "POST add/sum/a?amount=-5"))["value"]);
+        await api.ExpectAsync(400, "POST add/sum/a?amount=1.5");
+        await api.ExpectAsync(400, "POST add/sum/a 5");
+        await api.ExpectAsync(400, """POST txn {"then": [{"op": "add", "key": "sum/a", "value": "5"}]}""");
+        await api.ExpectAsync(409, $"POST add/sum/a?amount={long.MinValue}");
+        var both = await api.ExpectAsync(200, """
+            POST txn {"then": [{"op": "put", "key": "sum/b", "value": "v"},
+                               {"op": "add", "key": "sum/a", "amount": 46}]}
+            """);
+        Assert.Equal("42", (string?)both["results"]![1]!["value"]);
+        await api.ExpectAsync(409, """
+            POST txn {"then": [{"op": "add", "key": "sum/a"}, {"op": "add", "key": "sum/b"}]}
+            """);
+        Assert.Equal(42, await api.Client.AddAsync("sum/a", 0));
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
     public async Task A_renewal_keeps_the_revision_and_needs_a_time_to_live(string protocol)
     {
         var api = await replicas.OfAsync(protocol);

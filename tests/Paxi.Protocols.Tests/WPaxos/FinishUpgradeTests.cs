@@ -30,7 +30,9 @@ public sealed class FinishUpgradeTests : IDisposable
     [Theory]
     [InlineData("wpaxos", false, Epoch.HighestLevel)]
     [InlineData("wpaxos", true, 0)]
-    [InlineData("paxos", false, 0)]
+    [InlineData("paxos", false, Epoch.HighestLevel)]
+    [InlineData("raft", true, 0)]
+    [InlineData("kpaxos", false, 0)]
     public void A_new_cluster_has_the_level_that_all_voters_support(string algorithm, bool isMixed, int level)
     {
         Start(s_upgraded with { IsNew = true }, algorithm, isMixed ? [s_last] : []);

@@ -16,7 +16,7 @@ namespace Paxi.Actors.Replicas;
 // that its expiry would identify.
 
 /// <summary>The state of a key that expires unless it changes.</summary>
-/// <param name="Revision">0 if the key has none.</param>
+/// <param name="Revision">Its <see cref="KeyRecord.LeaseRevision"/>; 0 if the key has none.</param>
 /// <param name="Lock">The record of the held lock, without its value; null for a key with a lease.</param>
 internal readonly record struct ExpiringKey(ObjectKey Key, long Revision, long Renewals, LockRecord? Lock)
 {
@@ -159,7 +159,7 @@ internal sealed class KeyDeadlines(double maxDrift)
         var held = record.Metadata.Lease == 0 && lockRecord is { IsHeld: true }
             ? lockRecord with { Value = default }
             : null;
-        var state = new ExpiringKey(key, record.Metadata.Mod, record.Renewals, held);
+        var state = new ExpiringKey(key, record.LeaseRevision, record.Renewals, held);
         IActorRef? gateway;
         lock (_gate)
         {

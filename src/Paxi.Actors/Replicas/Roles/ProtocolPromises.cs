@@ -51,6 +51,9 @@ public sealed record ProtocolPromises(
     /// </summary>
     internal bool PlacementRules { get; init; }
 
+    /// <summary>Whether its epochs have a level, which <c>paxi upgrade finish</c> raises.</summary>
+    internal bool HasLevels { get; init; }
+
     /// <summary>
     /// Whether the owner of an object answers <see cref="ReadMode.Leader"/> under a lease, in epochs that have a
     /// placement. The gateway then passes such reads to the proposer instead of the reader.

@@ -32,6 +32,13 @@ public sealed partial class WireRegistry
         }
 
         DiskNote.Register(registry);
+
+        // Free tags are assigned in order, and the messages above must keep theirs.
+        if (protocol.Promises is { HasLevels: true, PlacementRules: false })
+        {
+            LevelSupported.Register(registry, RangeWire.FreeTag(registry));
+        }
+
         return registry;
     }
 }

@@ -42,6 +42,7 @@ internal sealed class PendingCommand
     {
         KeyCommand command => command.Key,
         Put put => put.Key,
+        Add add => add.Key,
         Scan { Range.IsSingle: true } scan => KeyEncoding.GetString(scan.Range.Start.Span),
         _ => null,
     };
@@ -241,11 +242,7 @@ internal sealed class PendingCommand
 
         var writer = s_writer ??= new WireWriter();
         writer.Clear();
-        if (StoreRequest.IsNeededBy(command))
-        {
-            writer.Raw(StoreRequest.Mark);
-        }
-
+        StoreRequest.WritePrefix(command, writer);
         KeyValueCodec.Write(command, writer);
         if (writer.Length > MaxReusedWriterBytes)
         {

@@ -53,6 +53,7 @@ internal sealed class LeaseStart(StoreClientBase store, StoreOperation operation
     private static IEnumerable<string> WrittenKeys(StoreOperation operation) => operation switch
     {
         Put put => [put.Key],
+        Add add => [add.Key],
 
         // The store refuses to delete a range of several keys.
         DeleteRange delete => [KeyEncoding.GetString(delete.Range.Start.Span)],

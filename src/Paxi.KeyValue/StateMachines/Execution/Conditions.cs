@@ -57,6 +57,9 @@ internal static class Conditions
         }
     }
 
+    /// <summary>The key of a put or an addition. Both count as puts in the check for duplicate writes.</summary>
+    public static string KeyOf(StoreOperation write) => write is Put put ? put.Key : ((Add)write).Key;
+
     private static int CountOperations(IReadOnlyList<StoreOperation> branch)
     {
         var count = branch.Count;
@@ -75,8 +78,8 @@ internal static class Conditions
     {
         switch (operation)
         {
-            case Put put:
-                var key = KeyRange.Of(put.Key);
+            case Put or Add:
+                var key = KeyRange.Of(KeyOf(operation));
                 writes.Add(new Write(key, IsPut: true, KeyHash.Of(key.Start.Span)));
                 break;
             case DeleteRange delete:

@@ -132,7 +132,8 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         if (record.Metadata.Mod < loss.RevisionFloor && (number >= 0 || record.Metadata.Mod > 0))
         {
             var metadata = record.Metadata.Mod > 0 ? record.Metadata : new KeyMetadata(loss.RevisionFloor, 0, 1, 0);
-            _keyRevisions.Replace(key.Bytes, record with { Metadata = metadata with { Mod = loss.RevisionFloor } });
+            _keyRevisions.Replace(
+                key.Bytes, record with { Metadata = metadata with { Mod = loss.RevisionFloor }, BeforeAdditions = 0 });
         }
     }
 

@@ -123,7 +123,8 @@ public sealed partial class KeyValueStore
 
     private void ExecuteWithoutRevisions(StoreCode code, ReadOnlySpan<byte> body, IBufferWriter<byte> result)
     {
-        if (code is not (StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Status or > StoreCode.Tick))
+        if (code is StoreCode.Add
+            or not (StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Status or > StoreCode.Tick))
         {
             throw StoreRefusals.Unknown(code);
         }

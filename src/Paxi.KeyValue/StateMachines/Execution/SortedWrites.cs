@@ -34,8 +34,8 @@ internal sealed class SortedWrites
     {
         switch (operation)
         {
-            case Put put:
-                var key = KeyEncoding.GetBytes(put.Key);
+            case Put or Store.Add:
+                var key = KeyEncoding.GetBytes(Conditions.KeyOf(operation));
                 _puts.Add((key, index));
                 _writes.Add((new KeyRange(key, default), index));
                 break;

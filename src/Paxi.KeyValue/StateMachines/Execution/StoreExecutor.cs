@@ -1,5 +1,7 @@
 using System.Buffers;
+using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Text;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
@@ -13,6 +15,9 @@ internal sealed class StoreExecutor
 {
     private const string FirstPutRule = "the lease has ended, or has another key, or has none yet, and then only "
         + "PutAsync or TransactIfAsync of the client that holds it can give it one";
+
+    private const string IntegerRule =
+        "an addition needs a signed 64-bit integer such as 42 or -7, without spaces, a plus sign or leading zeros";
 
     private readonly KeyValueStore _owner;
     private readonly MvccStore _store;
@@ -142,6 +147,9 @@ internal sealed class StoreExecutor
             case Put put:
                 Put(put);
                 break;
+            case Add add:
+                Add(add);
+                break;
             case DeleteRange delete:
                 Delete(delete);
                 break;
@@ -189,14 +197,7 @@ internal sealed class StoreExecutor
         }
 
         var value = put.KeepsValue ? before.Value.ToArray() : put.Value.Span;
-
-        // The number of versions that the key may keep is 0 if not even the new value fits.
-        var versionLimit = _owner.VersionsWithRoom(key.Length, value.Length, versions);
-        if (versionLimit == 0)
-        {
-            throw _store.Refusal(StoreFault.Full, $"{KeyValueLimits.Content(_owner.MaxContentBytes)}");
-        }
-
+        var versionLimit = VersionsWithRoom(key, value, versions);
         if (put.WantsPrevious && number >= 0)
         {
             _budget.WriteEntry(key, before);
@@ -208,6 +209,51 @@ internal sealed class StoreExecutor
 
         _store.Put(number, key, value, put.KeepsLease ? before.Metadata.Lease : put.Lease, versionLimit);
         _store.CheckUndoBytes();
+    }
+
+    private void Add(Add add)
+    {
+        var key = _key.AsSpan(0, KeyEncoding.GetBytes(add.Key, _key));
+        var number = _store.Keys.Find(key, out var versions);
+        var before = _store.StateOf(number);
+        var current = number < 0 ? 0 : IntegerIn(key, before.Value);
+        var sum = (Int128)current + add.Amount;
+        if (sum < long.MinValue || sum > long.MaxValue)
+        {
+            throw _store.Refusal(StoreFault.Overflow,
+                $"adding {add.Amount} to {current} in the key {Conditions.Shown(key)} would overflow a 64-bit integer");
+        }
+
+        var value = Encoding.UTF8.GetBytes(Text((long)sum));
+        var versionLimit = VersionsWithRoom(key, value, versions);
+        var record = HasPerKeyRevisions ? _store.PerKey.RecordOf(key) : default;
+        _budget.WriteNumber((long)sum);
+        _store.Put(number, key, value, before.Metadata.Lease, versionLimit);
+        if (record.Metadata.Lease != 0)
+        {
+            _store.PerKey.KeepDeadline(key, record);
+        }
+
+        _store.CheckUndoBytes();
+    }
+
+    /// <summary>Accepts only the form that an addition writes, so that every runtime gives one result.</summary>
+    private long IntegerIn(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var integer)
+        && Ascii.Equals(value, Text(integer))
+            ? integer
+            : throw _store.Refusal(StoreFault.NotANumber,
+                $"the key {Conditions.Shown(key)} does not hold a number; {IntegerRule}");
+
+    private static string Text(long integer) => integer.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>How many versions the key may keep. Refuses the write if not even the new value fits.</summary>
+    private int VersionsWithRoom(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, in Versions versions)
+    {
+        var limit = _owner.VersionsWithRoom(key.Length, value.Length, versions);
+        return limit > 0
+            ? limit
+            : throw _store.Refusal(StoreFault.Full, $"{KeyValueLimits.Content(_owner.MaxContentBytes)}");
     }
 
     /// <summary>The lease that a put gives its key; see <see cref="KeyLeases"/>.</summary>
@@ -230,7 +276,7 @@ internal sealed class StoreExecutor
     private void Expire(ExpireKey expire)
     {
         if (_store.PerKey.RecordOf(expire.Key.Span) is { Metadata.Lease: not 0 } record
-            && (record.Metadata.Mod, record.Renewals) == (expire.Revision, expire.Renewals))
+            && (record.LeaseRevision, record.Renewals) == (expire.Revision, expire.Renewals))
         {
             _store.Delete(_store.Keys.Find(expire.Key.Span, out _));
         }

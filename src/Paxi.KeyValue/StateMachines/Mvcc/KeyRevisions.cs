@@ -10,8 +10,15 @@ namespace Paxi.Actors.StateMachines;
 // gives it revision 1.
 
 /// <summary>The metadata of a key that has its own revisions (<see cref="KeyRevisions"/>).</summary>
-/// <param name="Renewals">How often its lease was renewed since its last write.</param>
-internal readonly record struct KeyRecord(KeyMetadata Metadata, long Renewals = 0);
+/// <param name="Renewals">How often its lease was renewed since its last put.</param>
+/// <param name="BeforeAdditions">
+/// For a key with a lease: its revision before the additions since its last put, or 0 if there are none.
+/// </param>
+internal readonly record struct KeyRecord(KeyMetadata Metadata, long Renewals = 0, long BeforeAdditions = 0)
+{
+    /// <summary>The revision of the last write that restarted the time to live, which an addition does not.</summary>
+    public long LeaseRevision => BeforeAdditions > 0 ? BeforeAdditions : Metadata.Mod;
+}
 
 /// <summary>
 /// The revision of each key, in protocols where each key has its own log, and so there is no global revision. A key has
@@ -19,12 +26,14 @@ internal readonly record struct KeyRecord(KeyMetadata Metadata, long Renewals = 
 /// write raises its revision, and its record outlives a delete.
 /// <code>
 /// header := 0, form (1), create revision, mod revision, version, lease, renewals if it has a lease; varints
+///         | 0, form (2), the same, revision before additions
 /// </code>
 /// The header precedes the versions in the state of a counted key. An uncounted key's state never begins with 0.
 /// </summary>
 internal sealed class KeyRevisions
 {
     private const byte Form = 1;
+    private const byte FormWithAdditions = 2;
 
     /// <summary>The approximate memory of a record, in addition to its key.</summary>
     public const int RecordBytes = 96;
@@ -78,18 +87,20 @@ internal sealed class KeyRevisions
         }
 
         var reader = new WireReader(state[1..]);
-        if (reader.Byte() is not Form and var form)
+        var form = reader.Byte();
+        if (form is not (Form or FormWithAdditions))
         {
             throw new WireFormatException(
-                $"the state of a key has form {form}; this version reads form {Form}. Upgrade this replica");
+                $"the state of a key has form {form}; this version reads forms 1 and 2. Upgrade this replica");
         }
 
         var metadata = new KeyMetadata(
             (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt());
         var renewals = metadata.Lease == 0 ? 0 : (long)reader.VarUInt();
+        var beforeAdditions = form == FormWithAdditions ? (long)reader.VarUInt() : 0;
         versions = reader.Raw(reader.Remaining);
         return metadata is { Mod: > 0, Create: >= 0, Version: >= 0 } && metadata.Version == 0 == versions.IsEmpty
-            ? new KeyRecord(metadata, renewals)
+            ? new KeyRecord(metadata, renewals, beforeAdditions)
             : throw new WireFormatException("the revision in the state of a key does not match its versions");
     }
 
@@ -158,6 +169,12 @@ internal sealed class KeyRevisions
         }
     }
 
+    /// <summary>Lets the time to live go on after the put of an addition, whose undo covers this too.</summary>
+    /// <param name="before">The key's record before that put.</param>
+    public void KeepDeadline(ReadOnlySpan<byte> key, in KeyRecord before) =>
+        Replace(
+            key.ToArray(), before with { Metadata = RecordOf(key).Metadata, BeforeAdditions = before.LeaseRevision });
+
     /// <summary>Ends a command. If it was refused, its changes are rolled back.</summary>
     public void EndCommand(bool isDone)
     {
@@ -178,11 +195,16 @@ internal sealed class KeyRevisions
         if (RecordOf(key) is { Metadata.Mod: > 0 } record)
         {
             CheckPresence(record.Metadata, isPresent);
-            state.Write<byte>([0, Form]);
+            state.Write<byte>([0, record.BeforeAdditions > 0 ? FormWithAdditions : Form]);
             record.Metadata.Write(state);
             if (record.Metadata.Lease != 0)
             {
                 state.WriteVarUInt((ulong)record.Renewals);
+            }
+
+            if (record.BeforeAdditions > 0)
+            {
+                state.WriteVarUInt((ulong)record.BeforeAdditions);
             }
         }
     }

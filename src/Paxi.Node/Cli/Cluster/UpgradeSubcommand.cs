@@ -27,8 +27,8 @@ internal static class UpgradeSubcommand
             [
                 "Every voter must be running the release of this command, or all the same later patch of it. "
                 + "It names those that do not.",
-                "An upgraded cluster of wpaxos, m2paxos or kpaxos keeps the earlier formats until you finish. "
-                + "Afterwards, no replica can be rolled back. Other protocols have nothing to finish.",
+                "An upgraded cluster of paxos, raft, wpaxos, m2paxos or kpaxos keeps the earlier formats until you "
+                + "finish. Afterwards, no replica can be rolled back. Other protocols have nothing to finish.",
                 "Run it on a voter's machine, unless the cluster has users and sets paxi.epochs.changes = on.",
                 "Exit status: 0 every voter runs this release and nothing is left to finish, 1 the upgrade is not "
                 + "finished or a voter does not answer, 3 unknown whether it is finished.",
@@ -74,7 +74,7 @@ internal static class UpgradeSubcommand
         var drivers = unfinished is [] ? status.UpgradedVoters : unfinished;
         if (drivers is [])
         {
-            return KnownProtocols.Named(status.Algorithm) is { Promises.PlacementRules: true }
+            return KnownProtocols.Named(status.Algorithm) is { Promises.HasLevels: true }
                 ? new(ChangeOutcome.Refused, "no voter reports its feature level yet; wait until they have started")
                 : Done($"{upgraded}, and {ValueText.Escape(status.Algorithm)} has nothing to finish.");
         }

@@ -13,7 +13,7 @@ internal static class StatusScreen
     private const string NoVote = ReasonMarkers.NoVote;
 
     private const string FinishUpgrade = "Every voter is upgraded. When you no longer need a rollback, run "
-        + "`paxi upgrade finish`. Until then, some unused space may not be reclaimed.";
+        + "`paxi upgrade finish`. Until then, some features are unavailable.";
 
     public static void Print(CliContext context, ClusterStatus status)
     {

@@ -10,7 +10,7 @@ using Paxi.Node.Common;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// <c>get put delete cas</c>: commands that use the client actor, with its session, its retries and its three outcomes.
+/// <c>get put delete cas add</c>: commands that use the client actor, with its session, retries and three outcomes.
 /// </summary>
 internal static class StoreSubcommands
 {
@@ -20,14 +20,14 @@ internal static class StoreSubcommands
 
     public static IEnumerable<Subcommand> Create(CliContext context) =>
     [
-        Get(context), Put(context), Delete(context), Cas(context), RevisionSubcommands.Watch(context),
-        LeaseSubcommand.Create(context),
+        Get(context), Put(context), Delete(context), Cas(context), Add(context),
+        RevisionSubcommands.Watch(context), LeaseSubcommand.Create(context),
         LockSubcommand.Create(context), RevisionSubcommands.Compact(context), RetentionSubcommand.Create(context),
     ];
 
     /// <summary>Whether the word is the name or an alias of one of these subcommands.</summary>
-    public static bool Has(string word) => word is "get" or "put" or "set" or "delete" or "del" or "cas" or "watch"
-        or "lease" or "lock" or "compact" or "retention";
+    public static bool Has(string word) => word is "get" or "put" or "set" or "delete" or "del" or "cas" or "add"
+        or "watch" or "lease" or "lock" or "compact" or "retention";
 
     private static Subcommand Get(CliContext context)
     {
@@ -238,6 +238,43 @@ internal static class StoreSubcommands
                 context, parsed, "cas", name, reply, "previous", reply.Swapped ? ExitStatus.Good : ExitStatus.Failed);
         });
         return subcommand;
+    }
+
+    private static Subcommand Add(CliContext context)
+    {
+        var key = Inputs.Key();
+        var amount = Inputs.Read<long>(
+            "AMOUNT", "the number to add, 1 by default; a negative one subtracts", "a signed 64-bit integer",
+            static (text, out number) =>
+                long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number));
+        amount.Arity = ArgumentArity.ZeroOrOne;
+        var common = new CommonOptions();
+        var subcommand = new Subcommand(
+            "add", HelpGroup.Store, "Add to the number in a key, and print the sum", "paxi add visits 1")
+        {
+            Notes = ["An absent key counts as 0. The key keeps its lease and its time to live.", Outcomes],
+        };
+        subcommand.Add(key);
+        subcommand.Add(Inputs.Escaped());
+        subcommand.Add(amount);
+        common.AddTo(subcommand);
+        subcommand.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
+        {
+            var hasAmount = parsed.GetResult(amount) is { Tokens.Count: > 0 };
+            var add = new Add(parsed.GetRequiredValue(key), hasAmount ? parsed.GetValue(amount) : 1);
+            return StoreCall.RunAsync(context, common, parsed, cluster, call => AddAsync(call, add), cancellation);
+        });
+        return subcommand;
+    }
+
+    private static async Task<int> AddAsync(StoreCall call, Add add)
+    {
+        var sum = (await call.DoAsync<AddResult>(add)).Value;
+        return call.Done(sum.ToString(CultureInfo.InvariantCulture), json =>
+        {
+            json.WriteKey("key", add.Key);
+            json.WriteNumber("sum", sum);
+        });
     }
 
     private static string Found(ReadOnlyMemory<byte>? value) =>

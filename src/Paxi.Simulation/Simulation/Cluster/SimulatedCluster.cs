@@ -344,7 +344,7 @@ public sealed class SimulatedCluster : IDisposable
         // Without the highest bit, the ID has no BootstrapFeatures, so the voters negotiate them as after an upgrade.
         var cluster = (random.NextUInt64() | 1) & long.MaxValue;
         var configured = ReplicaStart.ConfiguredEpoch(Protocol, Replicas, Settings);
-        var level = Protocol.Promises.PlacementRules && !_options.StartsAtLevelZero ? SupportedLevel : 0;
+        var level = Protocol.Promises.HasLevels && !_options.StartsAtLevelZero ? SupportedLevel : 0;
         var epoch = configured with
         {
             Identity = new DeploymentIdentity(cluster, 1, journals),

@@ -23,6 +23,9 @@ internal sealed class UnmodelledKeys
             case Put put:
                 _keys.TryAdd(put.Key, time);
                 break;
+            case Add add:
+                _keys.TryAdd(add.Key, time);
+                break;
             case DeleteRange delete:
                 _ranges.TryAdd(delete.Range, time);
                 break;
