@@ -33,6 +33,7 @@ internal static class BenchCommandLine
         MicroCommand.Create(),
         EtcdCommand.Create(),
         VersusEtcdCommand.Create(),
+        JobsCommand.Create(),
         RegionsCommand.Create(),
         EmbeddedCommand.Create(),
         RestCommand.Create(),

@@ -9,10 +9,14 @@ internal sealed class EtcdCluster : IAsyncDisposable
 {
     private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(60);
 
-    private EtcdCluster(IReadOnlyList<Uri> clients, ProcessGroup group) => (Clients, Group) = (clients, group);
+    private EtcdCluster(IReadOnlyList<Uri> clients, IReadOnlyList<string[]> memberArguments, ProcessGroup group) =>
+        (Clients, MemberArguments, Group) = (clients, memberArguments, group);
 
     /// <summary>The client URL of each member.</summary>
     public IReadOnlyList<Uri> Clients { get; }
+
+    /// <summary>The arguments that identify each member and its data, for the server and for a restore.</summary>
+    public IReadOnlyList<string[]> MemberArguments { get; }
 
     public ProcessGroup Group { get; }
 
@@ -32,16 +36,20 @@ internal sealed class EtcdCluster : IAsyncDisposable
         var ports = FreePorts.Take(members * 2);
         Uri[] clients = [.. ports[..members].Select(static port => new Uri($"http://127.0.0.1:{port}"))];
         var peers = string.Join(',', Enumerable.Range(0, members).Select(index => $"m{index + 1}=http://127.0.0.1:{ports[members + index]}"));
-        return new EtcdCluster(clients, new ProcessGroup("etcd member", members, index =>
+        string[] Identity(int index) =>
+        [
+            "--name", $"m{index + 1}", "--data-dir", Path.Combine(directory, $"m{index + 1}"),
+            "--initial-advertise-peer-urls", $"http://127.0.0.1:{ports[members + index]}", "--initial-cluster", peers,
+        ];
+        string[][] identities = [.. Enumerable.Range(0, members).Select(Identity)];
+        return new EtcdCluster(clients, identities, new ProcessGroup("etcd member", members, index =>
         {
-            var peer = $"http://127.0.0.1:{ports[members + index]}";
             var client = clients[index].GetLeftPart(UriPartial.Authority);
             return ChildProcess.Start($"m{index + 1}", program,
             [
-                "--name", $"m{index + 1}", "--data-dir", Path.Combine(directory, $"m{index + 1}"), "--log-level", "error",
+                .. identities[index], "--log-level", "error",
                 "--listen-client-urls", Listen(index, ports[index]), "--advertise-client-urls", client,
                 "--listen-peer-urls", Listen(index, ports[members + index]),
-                "--initial-advertise-peer-urls", peer, "--initial-cluster", peers,
             ]);
         }));
     }

@@ -13,6 +13,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     private readonly ReplicaId[] _ids;
     private readonly CancellationTokenSource _disposed = new();
+    private readonly TaskCompletionSource _created = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private LocalCluster(Func<ReplicaId, string> configOf, PaxiSettings settings, PaxiBuild build)
     {
@@ -28,6 +29,9 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     /// <summary>The names and process IDs of the running replicas, ordered by replica ID.</summary>
     public IReadOnlyList<(string Name, int Id)> Processes => Group.Processes;
+
+    /// <summary>Completes when this class has created the cluster, or need not do that.</summary>
+    public Task Created => _created.Task;
 
     /// <summary>Completes when a replica exits unexpectedly, or if the cluster cannot be created.</summary>
     public Task<BenchException> Death { get; }
@@ -90,6 +94,8 @@ internal sealed class LocalCluster : IAsyncDisposable
             {
                 return new BenchException(problem);
             }
+
+            _created.SetResult();
         }
         catch (OperationCanceledException)
         {

@@ -34,12 +34,15 @@ internal sealed record PaxiBuild(string File, string Label)
                 + $"With --version, it printed {(lines.Count == 0 ? "nothing" : $"'{lines[0]}'")}");
     }
 
-    public ChildProcess Start(string name, IEnumerable<string> arguments) => Start(name, File, arguments);
+    /// <param name="onLine">Called for every line of standard output.</param>
+    public ChildProcess Start(string name, IEnumerable<string> arguments, Action<string>? onLine = null) =>
+        Start(name, File, arguments, onLine);
 
-    private static ChildProcess Start(string name, string file, IEnumerable<string> arguments) =>
+    private static ChildProcess Start(
+        string name, string file, IEnumerable<string> arguments, Action<string>? onLine = null) =>
         file.EndsWith(".dll", StringComparison.OrdinalIgnoreCase)
-            ? ChildProcess.StartDotnet(name, file, arguments)
-            : ChildProcess.Start(name, file, arguments);
+            ? ChildProcess.StartDotnet(name, file, arguments, onLine)
+            : ChildProcess.Start(name, file, arguments, onLine);
 
     private static async Task<IReadOnlyList<string>> AskVersionAsync(string path)
     {

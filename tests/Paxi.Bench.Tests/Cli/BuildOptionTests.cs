@@ -15,6 +15,7 @@ public sealed class BuildOptionTests
     [InlineData("rest")]
     [InlineData("regions")]
     [InlineData("versus-etcd")]
+    [InlineData("jobs")]
     public async Task Every_command_that_starts_servers_checks_the_build(string command) => Assert.Contains(
         "--paxi 'no-such.dll' is not a file", await ErrorAsync(command, "no-such.dll"), StringComparison.Ordinal);
 
