@@ -84,11 +84,25 @@ internal sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Pla
 
     /// <summary>The approximate encoded size, in bytes.</summary>
     public int Size =>
-        32 + WPaxosWire.SizeOf(Places) + Command.Payload.Length + States.Sum(static state => 4 + state.Length)
-        + (sizeof(long) * Drops.Count);
+        32 + WPaxosWire.SizeOf(Places) + Command.Payload.Length + StateBytes + (sizeof(long) * Drops.Count);
 
     /// <summary>The part of <see cref="Size"/> that is the new state of the record's own object.</summary>
-    internal int OwnBytes => IsBrief || HasChanges ? States.Sum(static state => 4 + state.Length) : 0;
+    internal int OwnBytes => IsBrief || HasChanges ? StateBytes : 0;
+
+    /// <summary>Every role asks for the size of each part, so this allocates no enumerator.</summary>
+    private int StateBytes
+    {
+        get
+        {
+            var bytes = 0;
+            for (var index = 0; index < States.Count; index++)
+            {
+                bytes += 4 + States[index].Length;
+            }
+
+            return bytes;
+        }
+    }
 
     /// <summary>The objects of the places.</summary>
     public ObjectKey[] Objects() => [.. Places.Select(static place => place.Object)];
