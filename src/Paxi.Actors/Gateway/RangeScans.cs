@@ -45,7 +45,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     private readonly List<Page> _running = [];
     private readonly List<Page> _waiting = [];
     private readonly Dictionary<KeysQuery, RangeQuestion> _questions = [];
-    private readonly Queue<RangeQuestion> _waitingQuestions = new();
+    private readonly Queue<(RangeQuestion Question, TimeSpan Deadline)> _waitingQuestions = new();
     private readonly HashSet<(ReplicaId From, ulong Id)> _unanswered = [];
     private ulong _lastId = (ulong)context.Random("range scans").NextInt64();
 
@@ -83,7 +83,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     {
         if (_waitingQuestions.Count < MaxWaitingQuestions && _unanswered.Add((question.From, question.Id)))
         {
-            _waitingQuestions.Enqueue(question);
+            _waitingQuestions.Enqueue((question, _clock.MonotonicClock + Timeout));
             StartWaitingQuestions();
         }
     }
@@ -168,9 +168,17 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
 
     private void StartWaitingQuestions()
     {
-        while (_questions.Count < MaxQuestions && _waitingQuestions.TryDequeue(out var question))
+        while (_questions.Count < MaxQuestions && _waitingQuestions.TryDequeue(out var next))
         {
-            _questions.Add(Query(question.Scan, isLocal: false), question);
+            // The peer has given up by then. A slow replica that answered anyway would be late for every later query.
+            if (next.Deadline <= _clock.MonotonicClock)
+            {
+                _unanswered.Remove((next.Question.From, next.Question.Id));
+            }
+            else
+            {
+                _questions.Add(Query(next.Question.Scan, isLocal: false), next.Question);
+            }
         }
     }
 

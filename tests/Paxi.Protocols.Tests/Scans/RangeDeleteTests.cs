@@ -46,24 +46,33 @@ public sealed class RangeDeleteTests
         Assert.Contains(error, fault.Message);
     }
 
-    [Fact]
-    public async Task The_window_is_bounded_and_the_next_page_is_read_before_it_drains()
+    /// <summary>The task runs without a synchronization context, so each answer resumes the delete at once.</summary>
+    [Theory]
+    [InlineData(100, 1, 512)]
+    [InlineData(100_000, KeyByKeyDelete.MaxInFlight, KeyByKeyDelete.MaxInFlight)]
+    public Task The_window_follows_the_speed_of_the_cluster(int perSecond, int least, int most) => Task.Run(async () =>
     {
-        var (pages, deletes) = (0, 0);
-        var answer = new TaskCompletionSource<Reply>();
-        var client = new StoreClient(SendAsync, TimeProvider.System);
+        const int Pages = 8;
+        var (pages, largestWindow, time) = (0, 0, new ManualTime());
+        var queued = new Queue<TaskCompletionSource<Reply>>();
 
-        var deleting = client.DeleteRangeAsync(Drafts, default);
+        var deleting = new StoreClient(SendAsync, time).DeleteRangeAsync(Drafts, default);
+        while (queued.TryDequeue(out var answer))
+        {
+            time.Ticks += TimeSpan.TicksPerSecond / perSecond;
+            answer.SetResult(Done(new DeleteResult(1, [])));
+        }
 
-        Assert.Equal((3, KeyByKeyDelete.MaxInFlight), (pages, deletes));
-        answer.SetResult(Done(new DeleteResult(1, [])));
-        Assert.Equal(4 * ScanKeys.MaxKeys, (await deleting).Deleted);
+        Assert.InRange(largestWindow, least, most);
+        Assert.Equal(Pages * ScanKeys.MaxKeys, (await deleting).Deleted);
 
         Task<Reply> SendAsync(Command command, CancellationToken cancellationToken)
         {
             if (command is DeleteRange { Range.IsSingle: true })
             {
-                deletes++;
+                var answer = new TaskCompletionSource<Reply>();
+                queued.Enqueue(answer);
+                largestWindow = Math.Max(largestWindow, queued.Count);
                 return answer.Task;
             }
 
@@ -77,10 +86,10 @@ public sealed class RangeDeleteTests
                 .. Enumerable.Range(0, ScanKeys.MaxKeys).Select(number => $"drafts/{page}/{number:0000}")
                     .Select(static key => new PageKey(key, new StoreEntry(key, default, 2, 2, 1, 0))),
             ],
-            page < 4 ? Drafts : null);
+            page < Pages ? Drafts : null);
 
         static Reply Done(StoreResult result) => new() { Outcome = Outcome.Done, Store = result };
-    }
+    });
 
     private static StoreCluster Filled(string algorithm, string settings)
     {
@@ -96,4 +105,13 @@ public sealed class RangeDeleteTests
 
     private static StoreClient ClientOf(Func<Command, Reply> execute) =>
         new((command, _) => Task.FromResult(execute(command)), TimeProvider.System);
+
+    private sealed class ManualTime : TimeProvider
+    {
+        public long Ticks { get; set; }
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Ticks;
+    }
 }

@@ -51,8 +51,10 @@ public sealed record ProtocolPromises(
     /// </summary>
     internal bool PlacementRules { get; init; }
 
-    /// <summary>Whether its epochs have a level, which <c>paxi upgrade finish</c> raises.</summary>
-    internal bool HasLevels { get; init; }
+    /// <summary>
+    /// Whether its epochs have a feature level, which <c>paxi upgrade finish</c> raises. Counters need one.
+    /// </summary>
+    public bool HasLevels { get; init; }
 
     /// <summary>
     /// Whether the owner of an object answers <see cref="ReadMode.Leader"/> under a lease, in epochs that have a

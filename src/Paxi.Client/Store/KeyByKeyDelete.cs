@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -23,7 +24,12 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
     /// <summary>Each plain <see cref="Delete"/> may return a previous value of 1 MiB.</summary>
     private const int MaxPlainInFlight = 128;
 
-    private readonly Queue<Task<Reply>> _inFlight = new();
+    /// <summary>What a delete counts in the congestion window, which thus grows to <see cref="MaxInFlight"/>.</summary>
+    private const int Weight = CongestionWindow.MaxBytes / MaxInFlight;
+
+    /// <summary>Keeps the deletes from timing out in the queue of a slow cluster.</summary>
+    private readonly CongestionWindow _congestion = new(timeout: TimeSpan.Zero);
+    private readonly Queue<(Task<Reply> Reply, long SentAt, int InFlight)> _inFlight = new();
     private long _deleted;
     private Reply? _stop;
 
@@ -77,14 +83,15 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
             foreach (var entry in page.Entries.Where(entry => GuardKey is null || KeyRange.Of(entry.Key) != GuardKey))
             {
                 var (command, maxInFlight) = DeleteOf(entry);
-                var window = Math.Max(1, maxInFlight / store.RunningDeletes);
+                var congestionLimit = (int)(_congestion.LimitAt(store.Now) / Weight);
+                var window = Math.Clamp(maxInFlight / store.RunningDeletes, 1, congestionLimit);
                 await AwaitDeletesAsync(remaining: window - 1).ConfigureAwait(false);
                 if (_stop is not null)
                 {
                     return;
                 }
 
-                _inFlight.Enqueue(store.SendCommandAsync(command, cancellationToken));
+                _inFlight.Enqueue((store.SendCommandAsync(command, cancellationToken), store.Now, _inFlight.Count + 1));
             }
         }
     }
@@ -125,9 +132,11 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
     /// <summary>Also records the deletes that have ended already, so that a failure is noticed early.</summary>
     private async ValueTask AwaitDeletesAsync(int remaining)
     {
-        while (_inFlight.TryPeek(out var oldest) && (_inFlight.Count > remaining || oldest.IsCompleted))
+        while (_inFlight.TryPeek(out var oldest) && (_inFlight.Count > remaining || oldest.Reply.IsCompleted))
         {
-            Record(await _inFlight.Dequeue().ConfigureAwait(false));
+            Record(await _inFlight.Dequeue().Reply.ConfigureAwait(false));
+            var now = store.Now;
+            _congestion.OnAnswered(Weight, oldest.InFlight * Weight, now - oldest.SentAt, now);
         }
     }
 
