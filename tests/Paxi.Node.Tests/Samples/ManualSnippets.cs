@@ -49,6 +49,7 @@ internal static class ManualSnippets
         }
 
         var page = await paxi.ScanPageAsync(new Scan(KeyRange.Prefix("jobs/")) { Mode = ReadMode.Any });  // Local
+        var lastTen = await paxi.ScanPageAsync(new Scan(KeyRange.Prefix("jobs/")) { Descending = true, Limit = 10 });
 
         await foreach (var change in paxi.WatchAsync("services/"))
         {
