@@ -137,8 +137,8 @@ public sealed class ServicesTests
         await Task.WhenAll(first.StartAsync(), second.StartAsync(), third.StartAsync()).WaitAsync(WaitTimeout);
         await third.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
 
-        // Its hash differs too, which may be told before the verdict.
-        var report = await UntilAsync(third.Services, HealthStatus.Unhealthy, saying: "may have diverged");
+        // Its hash differs too, and the replica may report that first.
+        var report = await UntilAsync(third.Services, HealthStatus.Unhealthy, saying: "rejected a command");
         Assert.StartsWith("the state machine may have diverged (rejected", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
         await third.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(3));
         await UntilAsync(first.Services, HealthStatus.Healthy);
