@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -94,6 +95,18 @@ public sealed class AdditionTests
             Assert.Equal(
                 Stores.Show(sample.Command), Stores.Show(StoreCommandReader.Read(Convert.FromHexString(sample.Bytes))));
         });
+    }
+
+    [Theory]
+    [InlineData(1, Outcome.Failed)]
+    [InlineData(2, Outcome.Unknown)]
+    public void A_refusal_by_the_previous_release_applies_only_to_its_attempt(int attempts, Outcome outcome)
+    {
+        var command = PendingCommand.Of(new Add("k", 1), new TaskCompletionSource<Reply>());
+        command.SentAttempts = attempts;
+        var refusal = System.Text.Encoding.UTF8.GetBytes(StoreRefusals.Unknown(StoreCode.Additions).Message);
+
+        Assert.Equal(outcome, Replies.Of(command, CommandStatus.Invalid, refusal, from: null!).Outcome);
     }
 
     /// <summary>The previous release refuses a request whose first byte after the mark is no command.</summary>
