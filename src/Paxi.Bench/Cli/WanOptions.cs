@@ -69,7 +69,7 @@ internal sealed class WanOptions
     private readonly Option<double> _read = BenchOptions.Real(
         "--t-in", "microseconds that a replica needs to read a message", 0, 0, 1e6);
     private readonly Option<double> _write = BenchOptions.Real(
-        "--t-out", "microseconds that a replica needs to write a message", 0, 0, 1e6);
+        "--t-out", "microseconds that a replica needs to send a message to one receiver", 0, 0, 1e6);
     private readonly Option<string?> _set = BenchOptions.Text("--set", "HOCON",
         "settings in the 'paxi' section, for example 'grid.fz = 1, steal.policy = ema, steal.threshold = 0.2'");
     private readonly Option<long> _seed = BenchOptions.Integer("--seed", "the random seed", 1, 0, long.MaxValue);
@@ -178,7 +178,7 @@ internal sealed class WanOptions
         }
 
         var read = TimeSpan.FromMicroseconds(given.Of(_read));
-        var write = TimeSpan.FromMicroseconds(given.Of(_write));
+        var send = TimeSpan.FromMicroseconds(given.Of(_write));
         var configuration = $"{given.Common.GetValue(_set)}\n{given.Own?.GetValue(_set)}".Trim();
         return new WanSettings
         {
@@ -194,7 +194,7 @@ internal sealed class WanOptions
             WarmUp = TimeSpan.FromSeconds(given.Of(_warmUp)),
             Length = TimeSpan.FromSeconds(given.Of(_seconds)),
             LeaderRegion = given.Of(_leader) is { } leader ? matrix.IndexOf(leader) : null,
-            Costs = read + write == TimeSpan.Zero ? null : new MessageCosts(read, write, TimeSpan.Zero),
+            Costs = read + send == TimeSpan.Zero ? null : new MessageCosts(read, Write: TimeSpan.Zero, send),
             Configuration = SettingsText.WithoutPrefix(configuration),
             Seed = (ulong)given.Of(_seed),
             IsChecked = given.Of(_check),

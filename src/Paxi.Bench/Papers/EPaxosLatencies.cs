@@ -37,7 +37,7 @@ internal static class EPaxosLatencies
         return new PaperFindings([.. FastPath(results[0]), .. FastPath(results[1]), .. Tail(results[2].Samples, results[3].Samples)]);
     }
 
-    /// <summary>Switches to an ownerless protocol, one replica per region. The warm-up opens the sessions.</summary>
+    /// <summary>Switches to an ownerless protocol, one replica per region. It has no keys to place.</summary>
     internal static WanSettings WithProtocol(WanSettings settings, string algorithm) =>
         settings with { Protocol = ProtocolList.Find(algorithm), Nodes = 1, Preload = [], Configuration = "", WarmUp = TimeSpan.FromSeconds(3) };
 

@@ -99,12 +99,10 @@ internal static class LocalAreaModel
         var curve = LatencyCurve.MultiPaxos(Nodes);
         const double Alone = (AloneReadMicroseconds + AloneWriteMicroseconds) / 1000;
 
-        // Each client first opens a session, which costs a round. Short runs use fewer clients, so that this backlog
-        // has drained before the measurement.
         var (warmUp, length) = (TimeSpan.FromSeconds(scale.Choose(0.4, 1)), TimeSpan.FromSeconds(scale.Choose(0.6, 5)));
         var results = RunAll(
         [
-            .. s_rates.Append(Saturating).Append(TooMuch).Select(rate => Local(scale, Nodes) with { Rate = rate, Length = length, Clients = rate < Saturating ? scale.Choose(100, 400) : 400, WarmUp = warmUp }),
+            .. s_rates.Append(Saturating).Append(TooMuch).Select(rate => Local(scale, Nodes) with { Rate = rate, Length = length, Clients = 400, WarmUp = warmUp }),
             .. s_loads.Select(load => Local(scale, 1) with
             {
                 Rate = load / Alone * 1000,

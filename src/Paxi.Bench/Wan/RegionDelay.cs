@@ -3,8 +3,8 @@ using Paxi.TestKit.World;
 namespace Paxi.Bench.Wan;
 
 /// <summary>
-/// Normally distributed one-way delays: half the round trip of a <see cref="RegionMatrix"/> between regions, and half
-/// that of a local network within one.
+/// Normally distributed one-way delays: half the round trip of a <see cref="RegionMatrix"/>, or half that of a local
+/// network within a region for which the matrix has none.
 /// </summary>
 internal sealed record RegionDelay : DelayDistribution
 {
@@ -14,14 +14,15 @@ internal sealed record RegionDelay : DelayDistribution
     public RegionDelay(RegionMatrix matrix, WanDistances distances)
     {
         var count = matrix.Regions.Count;
-        _text = $"{matrix.Name}, {distances.LocalRoundTrip} ms within a region";
+        _text = $"the matrix {matrix.Name}";
         _delays = new DelayDistribution[count, count];
         for (var from = 0; from < count; from++)
         {
+            var local = matrix[from, from] > 0 ? matrix[from, from] : distances.LocalRoundTrip;
             for (var to = 0; to < count; to++)
             {
                 _delays[from, to] = from == to
-                    ? Half(distances.LocalRoundTrip, distances.LocalSigma)
+                    ? Half(local, distances.LocalSigma * (local / distances.LocalRoundTrip))
                     : Half(matrix[from, to], distances.RemoteSigma);
             }
         }
@@ -37,10 +38,10 @@ internal sealed record RegionDelay : DelayDistribution
 }
 
 /// <summary>
-/// The local round-trip time and the jitter, which a matrix lacks, in milliseconds. The defaults are from the model of
-/// the SIGMOD 2019 paper, which has no jitter between regions.
+/// The default local round-trip time and the jitter, in milliseconds. The defaults are from the model of the SIGMOD
+/// 2019 paper, which has no jitter between regions.
 /// </summary>
 /// <param name="LocalRoundTrip">The mean round-trip time between two machines of one region.</param>
-/// <param name="LocalSigma">Its standard deviation.</param>
+/// <param name="LocalSigma">Its standard deviation, which is scaled to the diagonal entry of a matrix.</param>
 /// <param name="RemoteSigma">The standard deviation between regions.</param>
 internal sealed record WanDistances(double LocalRoundTrip = 0.427, double LocalSigma = 0.0476, double RemoteSigma = 0);

@@ -6,7 +6,10 @@ using BuiltIn = Paxi.Node.Configuration.Regions;
 
 namespace Paxi.Bench.Wan;
 
-/// <summary>Regions and the round trips between them, in milliseconds; symmetric, zero on the diagonal.</summary>
+/// <summary>
+/// Regions and the round trips between them, in milliseconds. A diagonal entry is the round trip between two machines
+/// of that region, or 0 if it is unknown.
+/// </summary>
 internal sealed class RegionMatrix
 {
     /// <summary>The maximum number of regions. Each region is one zone, numbered from 1.</summary>
@@ -33,7 +36,7 @@ internal sealed class RegionMatrix
 
     private readonly double[,] _milliseconds;
 
-    /// <exception cref="ArgumentException">The matrix is not square and symmetric, or has an invalid time.</exception>
+    /// <exception cref="ArgumentException">The matrix is not square, or has an invalid time.</exception>
     public RegionMatrix(string name, IReadOnlyList<string> regions, double[,] milliseconds)
     {
         (Name, Regions, _milliseconds) = (name, regions, milliseconds);
@@ -45,8 +48,11 @@ internal sealed class RegionMatrix
     /// <summary>The names of the regions. The first is zone 1.</summary>
     public IReadOnlyList<string> Regions { get; }
 
-    /// <summary>The round trip between two regions, by index from 0; 0 from a region to itself.</summary>
-    public double this[int from, int to] => _milliseconds[from, to];
+    /// <summary>
+    /// The round trip between two regions, by index from 0. A round trip crosses both directions wherever it starts,
+    /// so the entries of a pair are two measurements of the same time, and this is their mean.
+    /// </summary>
+    public double this[int from, int to] => (_milliseconds[from, to] + _milliseconds[to, from]) / 2;
 
     /// <exception cref="ArgumentException">The region is unknown. The message lists the valid ones.</exception>
     public int IndexOf(string region)
@@ -90,7 +96,7 @@ internal sealed class RegionMatrix
     /// <summary>
     /// Returns a built-in matrix by name, or reads a file. CSV has a header of region names and a named row for each
     /// region; columns of remarks and <c>#</c> lines are ignored. HOCON (<c>.hocon</c>, <c>.conf</c>, <c>.json</c>) has
-    /// <c>regions = [A, B]</c> and <c>rtt { A { B = 60 } }</c>, with each pair once.
+    /// <c>regions = [A, B]</c> and <c>rtt { A { B = 60 } }</c>, with each pair in one or both directions.
     /// </summary>
     /// <exception cref="ArgumentException">There is no such matrix, or the file is invalid.</exception>
     public static RegionMatrix Find(string name)
@@ -213,19 +219,19 @@ internal sealed class RegionMatrix
         {
             for (var to = 0; to < Regions.Count; to++)
             {
-                var trip = this[from, to];
-                if (double.IsFinite(trip) && trip != this[to, from])
+                var trip = _milliseconds[from, to];
+                if (!(trip >= 0 && trip <= MaxRoundTrip))
+                {
+                    throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
+                        $"{Name}: {Regions[from]} to {Regions[to]} is {trip} ms; expected 0 to {MaxRoundTrip}"));
+                }
+
+                // Such a zero stands for a missing measurement, and the mean would halve the round trip.
+                if (trip > 0 && _milliseconds[to, from] == 0)
                 {
                     throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
                         $"{Name}: {Regions[from]} to {Regions[to]} is {trip} ms, but {Regions[to]} to {Regions[from]} "
-                        + $"is {this[to, from]} ms; a round-trip time must be the same in both directions"));
-                }
-
-                if (!(trip >= 0 && trip <= MaxRoundTrip) || (from == to && trip != 0))
-                {
-                    throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
-                        $"{Name}: {Regions[from]} to {Regions[to]} is {trip} ms; "
-                        + $"expected 0 to {MaxRoundTrip}, and 0 from a region to itself"));
+                        + $"is 0 ms; if only one direction was measured, write its time in both"));
                 }
             }
         }

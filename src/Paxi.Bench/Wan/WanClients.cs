@@ -1,3 +1,4 @@
+using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
@@ -10,8 +11,14 @@ namespace Paxi.Bench.Wan;
 /// <summary>The simulated clients of a WAN experiment: closed loops, or Poisson arrivals at a rate.</summary>
 internal sealed class WanClients
 {
+    /// <summary>The clients of a region that connect at the same time, so that they do not overload a leader.</summary>
+    private const int ConnectWindow = 16;
+
     /// <summary>How long a client waits after an unsuccessful operation.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Less than half of the pause after which a client opens its session again.</summary>
+    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromMinutes(2);
 
     private readonly SimulatedCluster _cluster;
     private readonly WanSettings _settings;
@@ -19,6 +26,7 @@ internal sealed class WanClients
     private readonly Client[][] _regions;
     private readonly SeededRandom _random;
     private long _started;
+    private long _connections;
     private bool _isStopped;
 
     public WanClients(SimulatedCluster cluster, WanSettings settings, WanSamples samples)
@@ -31,16 +39,31 @@ internal sealed class WanClients
 
     public int InFlight { get; private set; }
 
+    private IEnumerable<int> AskingRegions =>
+        _settings.AskingRegion is { } asking ? [asking] : Enumerable.Range(0, _regions.Length);
+
+    /// <summary>
+    /// Lets every client open its session and find the leader, and keeps it connected. That costs some protocols
+    /// several round trips and others none, and at a low rate, most operations would be the first of their client.
+    /// </summary>
+    public void Connect()
+    {
+        ConnectQuiet();
+        _cluster.World.Run(() => InFlight == 0);
+        _cluster.ThrowIfFailed();
+
+        // A closed loop leaves no client idle.
+        if (_settings.Rate is not null)
+        {
+            _cluster.World.ScheduleOnce(KeepAliveInterval, KeepAlive);
+        }
+    }
+
     public void Begin()
     {
         _started = _cluster.World.NowTicks;
-        for (var region = 0; region < _regions.Length; region++)
+        foreach (var region in AskingRegions)
         {
-            if (_settings.AskingRegion is { } asking && asking != region)
-            {
-                continue;
-            }
-
             if (_settings.Rate is { } rate)
             {
                 var random = _random.Fork(_settings.Matrix.Regions[region]);
@@ -68,10 +91,58 @@ internal sealed class WanClients
             var first = index % home.Length;
             ReplicaId[] asked = [.. home[first..], .. home[..first], .. _cluster.Replicas.Except(home)];
             var number = (region * clients.Length) + index;
-            clients[index] = new Client(region, _cluster.AddClient(asked, zone: region + 1), operations.ForClient(region, number));
+            clients[index] = new Client(
+                region, asked[0], _cluster.AddClient(asked, zone: region + 1), operations.ForClient(region, number));
         }
 
         return clients;
+    }
+
+    private void KeepAlive()
+    {
+        ConnectQuiet();
+        _cluster.World.ScheduleOnce(KeepAliveInterval, KeepAlive);
+    }
+
+    private void ConnectQuiet()
+    {
+        foreach (var region in AskingRegions)
+        {
+            var quiet = new Queue<Client>(_regions[region].Where(static client => !client.HasWritten));
+            Array.ForEach(_regions[region], static client => client.HasWritten = false);
+            for (var started = 0; started < ConnectWindow; started++)
+            {
+                ConnectNext(quiet);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Writes and reads a key outside the workload, because reads may have a session of their own. Each replica has
+    /// its own key, so that none competes for it. If these commands fail, the load reports the same errors.
+    /// </summary>
+    private void ConnectNext(Queue<Client> waiting)
+    {
+        if (_isStopped || !waiting.TryDequeue(out var client))
+        {
+            return;
+        }
+
+        var key = $"connect-{client.Replica}";
+        var value = Encoding.UTF8.GetBytes(FormattableString.Invariant($"{++_connections}"));
+        Send(client, new Set(key, value), _ => Send(client, new Get(key), _ => ConnectNext(waiting)));
+    }
+
+    private void Send(Client client, Command command, Action<Reply> answered)
+    {
+        InFlight++;
+        client.InFlight++;
+        client.Actor.Send(command, reply =>
+        {
+            InFlight--;
+            client.InFlight--;
+            answered(reply);
+        });
     }
 
     private void Arrive(int region, double rate, Random random, int turn)
@@ -105,12 +176,11 @@ internal sealed class WanClients
 
         var start = _cluster.World.NowTicks;
         var operation = client.Operations.Next(TimeSpan.FromTicks(start - _started));
-        InFlight++;
-        client.InFlight++;
-        client.Actor.Send(PaxiDriver.CommandOf(operation), reply =>
+
+        // A read may have its own session, so only a write is certain to keep the other one open.
+        client.HasWritten |= !operation.IsRead;
+        Send(client, PaxiDriver.CommandOf(operation), reply =>
         {
-            InFlight--;
-            client.InFlight--;
             RecordSample(client.Region, start, operation, reply);
             if (!isLoop)
             {
@@ -144,8 +214,12 @@ internal sealed class WanClients
         _samples.Add(sample, reply.Error);
     }
 
-    private sealed record Client(int Region, SimulatedClient Actor, RegionClient Operations)
+    /// <param name="Replica">The replica that it asks first.</param>
+    private sealed record Client(int Region, ReplicaId Replica, SimulatedClient Actor, RegionClient Operations)
     {
+        /// <summary>Whether it has written in the current <see cref="KeepAliveInterval"/>.</summary>
+        public bool HasWritten { get; set; }
+
         public int InFlight { get; set; }
 
         public bool IsBusy => InFlight > 0;

@@ -28,6 +28,9 @@ internal sealed class WanExperiment : IDisposable
     private TimeSpan _passed;
     private string? _leaderWarning;
 
+    /// <summary>The keys that each region owns because its clients have connected. They are not reported.</summary>
+    private long[] _connectKeys = [];
+
     private WanExperiment(WanSettings settings)
     {
         _settings = settings;
@@ -74,9 +77,11 @@ internal sealed class WanExperiment : IDisposable
     private WanResult Run(IReadOnlyList<string> arguments, IProgress<double>? progress, CancellationToken cancellation)
     {
         _leaderWarning = WanStart.Elect(_cluster, _settings, ElectionTimeout);
+        var load = new WanClients(_cluster, _settings, _samples);
+        load.Connect();
+        _connectKeys = OwnedKeys();
         WanStart.Preload(_cluster, _settings, PreloadTimeout);
         _cluster.World.Advance(_settings.Rest);
-        var load = new WanClients(_cluster, _settings, _samples);
         load.Begin();
         AdvanceTime(_settings.WarmUp, progress, cancellation);
         var before = Counters();
@@ -161,6 +166,15 @@ internal sealed class WanExperiment : IDisposable
             return;
         }
 
+        foreach (var (region, owned) in OwnedKeys().Index())
+        {
+            var ofWorkload = Math.Max(0, owned - _connectKeys[region]);
+            _ownership.Add(new OwnershipSample(now.TotalSeconds, region + 1, ofWorkload));
+        }
+    }
+
+    private long[] OwnedKeys()
+    {
         var owned = new long[_settings.Matrix.Regions.Count];
         foreach (var replica in _cluster.Replicas)
         {
@@ -170,10 +184,7 @@ internal sealed class WanExperiment : IDisposable
             }
         }
 
-        for (var region = 0; region < owned.Length; region++)
-        {
-            _ownership.Add(new OwnershipSample(now.TotalSeconds, region + 1, owned[region]));
-        }
+        return owned;
     }
 
     /// <summary>The integer status values, by <c>role.name</c>, summed over the running replicas.</summary>

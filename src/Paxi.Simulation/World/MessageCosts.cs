@@ -1,14 +1,18 @@
+using Paxi.Actors.Links;
+using Paxi.Actors.Wire;
+
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// The processor time that a replica spends on messages. Without it, processing takes no time. This is the model of
-/// Ailijiang, Charapko and Demirbas (SIGMOD 2019, section 3): a leader's round costs N messages read and two written,
-/// because a message to several peers is written once, and each copy takes time at the network card.
+/// The processor time that a replica spends on messages. Without it, processing takes no time.
 /// </summary>
-/// <param name="Read">The time to read and process a message (t_i in the paper).</param>
-/// <param name="Write">The time to serialize a message once for all its receivers (t_o).</param>
-/// <param name="Card">The time that each incoming or outgoing copy takes at the network card (s_m / b).</param>
-internal sealed record MessageCosts(TimeSpan Read, TimeSpan Write, TimeSpan Card);
+/// <param name="Read">The time to read and process a message (t_i).</param>
+/// <param name="Write">
+/// The time to serialize a message once for all its receivers: t_o in the model of Ailijiang, Charapko and Demirbas
+/// (SIGMOD 2019, section 3). Messages that a replica sends at the same instant are one if they have the same bytes.
+/// </param>
+/// <param name="Send">The time for each receiver of a message. A real replica serializes every copy.</param>
+internal sealed record MessageCosts(TimeSpan Read, TimeSpan Write, TimeSpan Send);
 
 /// <summary>
 /// Models a replica's CPU, which processes incoming messages one at a time. Outgoing messages have priority, and delay
@@ -20,7 +24,7 @@ internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts co
     private const int MaxQueueLength = 1 << 20;
 
     private readonly Queue<NetworkDelivery> _waiting = new();
-    private readonly HashSet<object> _written = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<string> _written = new(StringComparer.Ordinal);
     private long _writtenAt = -1;
     private long _writesUntil;
 
@@ -30,7 +34,7 @@ internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts co
     private bool _isScheduled;
 
     /// <summary>Charges the cost of sending a message, and returns when it leaves, in ticks.</summary>
-    public long Write(object message)
+    public long Write(NetworkDelivery delivery)
     {
         var now = network.World.NowTicks;
         if (now != _writtenAt)
@@ -39,19 +43,9 @@ internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts co
             _writtenAt = now;
         }
 
-        var cost = 0L;
-        if (message is Actors.Links.Envelope envelope)
-        {
-            foreach (var inner in envelope.Messages)
-            {
-                cost += CostOfWriting(inner);
-            }
-        }
-        else
-        {
-            cost = CostOfWriting(message);
-        }
-
+        var cost = delivery.Message is Envelope envelope
+            ? envelope.Messages.Sum(message => CostOfWriting(message, delivery.Link.From))
+            : (costs.Write + costs.Send).Ticks;
         _writesUntil = Math.Max(now, _writesUntil) + cost;
         _busyUntil = _isReading ? _busyUntil + cost : _writesUntil;
         return _writesUntil;
@@ -109,8 +103,18 @@ internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts co
         }
     }
 
-    private long CostOfWriting(object message) => costs.Card.Ticks + (_written.Add(message) ? costs.Write.Ticks : 0);
+    private long CostOfWriting(IWireMessage message, NetworkEndpoint sender)
+    {
+        if (costs.Write == TimeSpan.Zero)
+        {
+            return costs.Send.Ticks;
+        }
+
+        // Records compare their arrays by reference, so only the bytes show whether two messages are equal.
+        var form = WireForm.Of(sender.System.ActorSystem, new Envelope(default, 0, [message]));
+        return costs.Send.Ticks + (_written.Add(Convert.ToBase64String(form.Bytes)) ? costs.Write.Ticks : 0);
+    }
 
     private long CostOfReading(object message) =>
-        (message is Actors.Links.Envelope envelope ? envelope.Messages.Count : 1) * (costs.Read + costs.Card).Ticks;
+        (message is Envelope envelope ? envelope.Messages.Count : 1) * costs.Read.Ticks;
 }

@@ -207,7 +207,7 @@ public sealed partial class SimulatedNetwork
 
     private void Schedule(SimulatedLink link, NetworkDelivery delivery, bool isCopy)
     {
-        var departure = link.From.Processor is { } processor ? processor.Write(delivery.Message) : World.NowTicks;
+        var departure = link.From.Processor is { } processor ? processor.Write(delivery) : World.NowTicks;
         if (link.CloggedUntil > departure)
         {
             Counters.Clogged++;

@@ -34,8 +34,18 @@ public class RegionMatrixTests
         Assert.Equal(20.5, csv[2, 0]);
     }
 
+    [Fact]
+    public void AMeasuredMatrixKeepsItsDiagonalAndAveragesEachPair()
+    {
+        var csv = RegionMatrix.FromCsv("x.csv", ",A,B\nA,2.5,10\nB,13,");
+        var hocon = RegionMatrix.FromHocon("x.hocon", "regions = [A, B]\nrtt { A { A = 2.5, B = 10 }, B { A = 13 } }");
+        Assert.All([csv, hocon, csv.Take("B", "A").Take("A", "B")], static matrix =>
+            Assert.Equal((2.5, 11.5, 11.5, 0), (matrix[0, 0], matrix[0, 1], matrix[1, 0], matrix[1, 1])));
+    }
+
     [Theory]
-    [InlineData(",A,B\nA,0,10\nB,11,0", "A to B is 10 ms, but B to A is 11 ms")]
+    [InlineData(",A,B\nA,0,10\nB,0,0", "A to B is 10 ms, but B to A is 0 ms")]
+    [InlineData(",A,B\nA,0,30\nB,-10,0", "B to A is -10 ms")]
     [InlineData(",A,B\nA,0,10", "no line is for the column 'B'")]
     [InlineData(",A,B", "it has only one line")]
     [InlineData(",A,B\nA,0,\"10\nB,10,0", "line 2: a \" is misplaced or never closed")]
@@ -45,7 +55,7 @@ public class RegionMatrixTests
     [InlineData(",A,B\nA,0,\nB,10,0", "line 2: the round trip from A to B is empty")]
     [InlineData(",A,B\nA,0,10,5\nB,10,5,0", "write decimals with a point")]
     [InlineData(",A,B\nA,0,x\nB,1,0", "'x' is not a round-trip time")]
-    [InlineData(",A,B\nA,1,10\nB,10,0", "A to A is 1 ms")]
+    [InlineData(",A,B\nA,-1,10\nB,10,0", "A to A is -1 ms")]
     [InlineData(",A,A\nA,0,0", "with distinct names")]
     [InlineData("", "the file is empty")]
     [InlineData(
@@ -95,10 +105,10 @@ public class RegionMatrixTests
     }
 
     [Theory]
-    [InlineData("A { B = 10 }, B { A = 90 }", "A to B is 10 ms, but B to A is 90 ms")]
+    [InlineData("A { B = 10 }, B { A = 0 }", "A to B is 10 ms, but B to A is 0 ms")]
     [InlineData("A { B = 10, C = 20 }", "rtt.A.C does not name two of the regions, which are A, B")]
     [InlineData("A { B = 10 }, C { A = 20 }", "rtt.C.A does not name")]
-    [InlineData("A { A = 5, B = 10 }", "A to A is 5 ms")]
+    [InlineData("A { A = -5, B = 10 }", "A to A is -5 ms")]
     [InlineData("A = 10", "rtt.A does not name")]
     [InlineData("A { B = [10] }", "rtt.A.B: '' is not a round-trip time")]
     public void NoValueOfAHoconFileIsIgnored(string trips, string expected)

@@ -64,6 +64,14 @@ public sealed class WanComparisonTests
     }
 
     [Fact]
+    public void The_cost_of_sending_is_for_each_receiver()
+    {
+        var costs = Read($"{Small} --t-in 5 --t-out 7", "raft").Costs;
+
+        Assert.Equal(new(TimeSpan.FromMicroseconds(5), TimeSpan.Zero, Send: TimeSpan.FromMicroseconds(7)), costs);
+    }
+
+    [Fact]
     [Trait("Category", "swarm")]
     public void Every_parameter_of_a_sweep_changes_the_run() => Assert.All(SweepAxis.Names, axis =>
     {

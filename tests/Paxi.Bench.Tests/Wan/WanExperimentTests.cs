@@ -82,9 +82,9 @@ public class WanExperimentTests
             Clients = 16,
             WarmUp = TimeSpan.FromSeconds(1),
             Length = TimeSpan.FromSeconds(3),
-            Costs = new MessageCosts(TimeSpan.FromMilliseconds(1.5), TimeSpan.FromMilliseconds(0.4), TimeSpan.FromMilliseconds(0.05)),
+            Costs = new MessageCosts(TimeSpan.FromMilliseconds(1.55), TimeSpan.FromMilliseconds(0.4), TimeSpan.FromMilliseconds(0.05)),
         });
-        // A request is read, a reply written, each through the card: 2 ms an operation.
+        // A request is read, and a reply is written and sent: 2 ms an operation.
         Assert.InRange(result.Run.Report.OperationsPerSecond, 495, 500.5);
     }
 
