@@ -8,8 +8,8 @@ using Paxi.Actors.Journal;
 namespace Paxi.TestKit.Histories;
 
 /// <summary>
-/// Reads and writes histories as JSON Lines with one operation per line, or reads the CSV format
-/// <c>key,input,output,start,end</c>. A file is JSON if its first line that is not a comment starts with a brace.
+/// Reads and writes histories as JSON Lines with one operation per line, or reads Jepsen's register histories in EDN
+/// and the CSV format <c>key,input,output,start,end</c>. The first text that is not a comment decides the format.
 /// </summary>
 public static class HistoryFile
 {
@@ -81,6 +81,12 @@ public static class HistoryFile
             var (head, utf8) = StreamHead.Peek(TextFile.AsUtf8(mark, stored), HeadBytes, leaveOpen: false);
             using (utf8)
             {
+                // EDN is tested first, because its maps also begin with a brace.
+                if (HistoryEdn.Begins(head))
+                {
+                    return (HistoryEdn.Parse(utf8), true);
+                }
+
                 return HistoryJsonLines.Begins(head) ? (HistoryJsonLines.Read(utf8), true) : HistoryCsv.Read(utf8);
             }
         }

@@ -25,7 +25,7 @@ internal static class CheckCommand
     /// <summary>
     /// Checks the file. For a violation, it prints the fragment and writes a picture of it to FILE.html.
     /// </summary>
-    /// <param name="file">The history, as JSON Lines or in the CSV format of the Go framework Paxi.</param>
+    /// <param name="file">The history, in a format that <see cref="HistoryFile"/> reads.</param>
     /// <param name="json">Whether the last line of output is one JSON object.</param>
     /// <param name="output">Receives the verdict.</param>
     /// <param name="error">Receives a one-line error if the file is invalid.</param>

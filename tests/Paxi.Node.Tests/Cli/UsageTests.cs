@@ -41,7 +41,7 @@ public sealed class UsageTests : CommandLineSpec
     [InlineData("simulate --algorithm paxos --seeds 5..1", "paxi simulate: --seeds must be an ascending range of whole numbers, such as 1..100 (at most 10 million seeds); got '5..1'; see paxi simulate --help")]
     [InlineData("simulate --algorithm paxos --seed 1 --seeds 1..2", "paxi simulate: --seed and --seeds cannot be used together; see paxi simulate --help")]
     [InlineData("simulate --algorithm paxos --seed -1", "paxi simulate: --seed must be a whole number, 0 or more; got '-1'; see paxi simulate --help")]
-    [InlineData("check", "paxi check: FILE is missing: the history, as JSON Lines or in the original Paxi's CSV format (key,input,output,start,end); see paxi check --help")]
+    [InlineData("check", "paxi check: FILE is missing: the history, as JSON Lines, Jepsen's EDN or the original Paxi's CSV (key,input,output,start,end); see paxi check --help")]
     [InlineData("gte k", "paxi: there is no command 'gte'; did you mean get?; see paxi --help")]
     [InlineData("--id 1.1 get k", "paxi: put the command before '--id'; see paxi --help")]
     [InlineData("status --ballot", "paxi status: there is no option '--ballot'; it takes --id, --check, --timeout, --config, --at, --json, --token-file, --authority, --certificate, --key, --help; see paxi status --help")]

@@ -13,7 +13,7 @@ internal static class CheckSubcommands
     {
         var (file, json) =
             (Inputs.Text("FILE",
-                "the history, as JSON Lines or in the original Paxi's CSV format "
+                "the history, as JSON Lines, Jepsen's EDN or the original Paxi's CSV "
                 + "(key,input,output,start,end)"), Inputs.Json());
         var subcommand = new Subcommand(
             "check", HelpGroup.Break, "Check whether a history is linearizable", "paxi check history.jsonl")
