@@ -11,8 +11,13 @@ namespace Paxi.TestKit.Tests;
 /// </summary>
 internal static class Program
 {
-    /// <summary>What <c>--faults</c> takes and every protocol bears: without an election nothing goes on when some stay down.</summary>
-    public static IReadOnlyList<string> FaultNames { get; } = ["none", "swarm", .. FaultChoice.Swarm.Families];
+    /// <summary>The swarm's families that apply. With others, a protocol without elections can stall.</summary>
+    public static IReadOnlyList<string> FaultNames(string algorithm) =>
+    [
+        "none", "swarm",
+        .. FaultChoice.Swarm.Families
+            .Where(family => NamedFaults.MissingFeature(TestProtocols.Find(algorithm), family) is null),
+    ];
 
     public static int Run(string[] arguments, TextWriter output, TextWriter error)
     {
@@ -38,7 +43,7 @@ internal static class Program
             };
         }
 
-        IEnumerable<string> faults = options.Faults == "each" ? FaultNames : [options.Faults];
+        IEnumerable<string> faults = options.Faults == "each" ? FaultNames(options.Algorithm) : [options.Faults];
         return faults.Max(name => SimulateCommand.Run(options with { Faults = name, Json = true }, TestProtocols.Find, output, error));
     }
 

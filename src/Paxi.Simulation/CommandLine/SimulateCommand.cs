@@ -47,6 +47,7 @@ internal static class SimulateCommand
             var first = options.Run(options.Seeds.First);
             RunPlanner.CheckWorkload(protocol, first);
             GivenSettings.Check(protocol, first.Sizes, GivenSettings.Lines(first.Settings));
+            NamedFaults.Check(protocol, first);
             using var probe = new SimulatedCluster(
                 protocol, new ClusterOptions { ZoneSizes = first.Sizes, Settings = first.Settings });
         }

@@ -32,10 +32,8 @@ public sealed class TwoProcessTests
         using var here = new StringWriter();
         Assert.Equal(SimulateCommand.Good, Program.Run(arguments, here, Console.Error));
         var hashes = Hashes(here.ToString());
-        Assert.Equal(Program.FaultNames.Count, hashes.Length);
-
-        // Where the members cannot change, nobody leaves and no disk is lost.
-        Assert.Equal(hashes.Length - (TestProtocols.Find(algorithm)!.ChangesMembers ? 0 : 1), hashes.Distinct().Count());
+        Assert.Equal(Program.FaultNames(algorithm).Count, hashes.Length);
+        Assert.Distinct(hashes);
         Assert.Equal(hashes, Hashes(InAnotherProcess(arguments)));
     }
 

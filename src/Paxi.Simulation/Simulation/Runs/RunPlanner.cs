@@ -78,8 +78,7 @@ internal static class RunPlanner
         var leases = new LeaseFaultGenerator(random.Fork("leases"), options, protocol.Promises);
         var families = options.Faults.Families.Where(family => !degradations.Excludes(family)
             && !leases.Excludes(family)
-            && (protocol.ChangesMembers
-                || family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Swaps)));
+            && NamedFaults.MissingFeature(protocol, family) is null);
         var replicas = SimulatedCluster.Ids(sizes).ToImmutableArray();
         var plan = new FaultPlanGenerator(random, replicas, drift, timeout)
             .Generate([.. families], options.Faults.IsSwarm, settings);

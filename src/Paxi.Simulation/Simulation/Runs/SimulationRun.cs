@@ -51,6 +51,7 @@ public sealed class SimulationRun : IDisposable
     private SimulationRun(IProtocol protocol, RunOptions options)
     {
         RunPlanner.CheckWorkload(protocol, options);
+        NamedFaults.Check(protocol, options);
         var random = new SeededRandom(options.Seed);
         var plan = options.Plan ?? SamplePlan(protocol, options);
         var sizes = plan.ZoneSizes.IsEmpty ? options.Sizes : plan.ZoneSizes;
@@ -80,7 +81,9 @@ public sealed class SimulationRun : IDisposable
     /// <summary>Runs a seed.</summary>
     /// <param name="protocol">The protocol, which may have bugs.</param>
     /// <param name="options">The seed and the size.</param>
-    /// <exception cref="ArgumentException">An option or a setting is out of range; the message is one line.</exception>
+    /// <exception cref="ArgumentException">
+    /// An option or a setting is out of range, or a named fault cannot occur; the message is one line.
+    /// </exception>
     public static RunReport Run(IProtocol protocol, RunOptions options)
     {
         ArgumentNullException.ThrowIfNull(protocol);
