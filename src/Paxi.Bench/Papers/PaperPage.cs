@@ -15,7 +15,7 @@ internal sealed record PaperResult(PaperSection Section, PaperFindings Findings,
 /// <summary>Writes the report of measured and expected values, with charts and a table for each section.</summary>
 internal static class PaperPage
 {
-    /// <summary>Writes the page and <c>charts/*.png</c>.</summary>
+    /// <summary>Writes the page and the images in <c>charts/</c>.</summary>
     /// <param name="arguments">The command line.</param>
     /// <exception cref="IOException">The folder cannot be written.</exception>
     public static void Write(string folder, IReadOnlyList<PaperResult> results, PaperScale scale, IReadOnlyList<string> arguments)

@@ -50,7 +50,7 @@ internal sealed class Page
         _body.AppendLine("</ul>");
     }
 
-    /// <summary>Embeds the chart in the page, saves it as an image and disposes it.</summary>
+    /// <summary>Embeds the chart in the page, saves it as images and disposes it.</summary>
     /// <param name="heading">The HTML element for its title.</param>
     public void Add(Chart chart, string heading = "h2")
     {
@@ -63,7 +63,7 @@ internal sealed class Page
                 Element("p", note, "under");
             }
 
-            chart.SavePng(Path.Combine(_folder, ChartFolder), _title);
+            chart.Save(Path.Combine(_folder, ChartFolder), _title);
         }
     }
 

@@ -12,7 +12,7 @@ internal static class ReportPage
 
     public const string FileName = "report.html";
 
-    /// <summary>Writes <see cref="FileName"/> and <c>charts/*.png</c>.</summary>
+    /// <summary>Writes <see cref="FileName"/> and the images in <c>charts/</c>.</summary>
     /// <param name="folder">The run's folder, which is created if necessary.</param>
     /// <returns>The path of the page.</returns>
     /// <exception cref="IOException">The folder cannot be written.</exception>

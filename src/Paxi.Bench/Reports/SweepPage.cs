@@ -8,7 +8,7 @@ namespace Paxi.Bench.Reports;
 /// <summary>Writes the HTML report of a sweep or a comparison, with charts and a table of all runs.</summary>
 internal static class SweepPage
 {
-    /// <summary>Writes <see cref="ReportPage.FileName"/> and <c>charts/*.png</c>.</summary>
+    /// <summary>Writes <see cref="ReportPage.FileName"/> and the images in <c>charts/</c>.</summary>
     /// <param name="folder">The sweep's folder, which is created if necessary.</param>
     /// <returns>The path of the page.</returns>
     /// <exception cref="IOException">The folder cannot be written.</exception>

@@ -51,6 +51,7 @@ public sealed class ReportPageTests
         var text = File.ReadAllText(path);
         Assert.Equal(charts, text.Split("<svg ").Length - 1);
         Assert.Equal(charts, Directory.GetFiles(Path.Combine(folder.Path, "charts"), "*.png").Length);
+        Assert.Equal(charts, Directory.GetFiles(Path.Combine(folder.Path, "charts"), "*.svg").Length);
         Assert.All(Directory.GetFiles(Path.Combine(folder.Path, "charts")), static file => Assert.True(new FileInfo(file).Length > 2_000));
         Assert.InRange(text.Length, 3_000, 250_000);
         Assert.DoesNotContain("<script", text, StringComparison.OrdinalIgnoreCase);
@@ -70,6 +71,21 @@ public sealed class ReportPageTests
         Assert.DoesNotContain('\u202e', text);
         Assert.Contains("<title>INVALID: ", text, StringComparison.Ordinal);
         Assert.Contains("This run is invalid:", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Labels_stay_text_in_an_svg_file()
+    {
+        const string Markup = "<b>R&D</b>";
+        using var folder = new PageFolder("svg");
+        ReportPage.Write(folder.Path, Samples.Run(5, 100, 1, Markup, "Ohio") with { Title = Samples.Hostile });
+
+        var drawing = XDocument.Load(Path.Combine(folder.Path, "charts", "zones.svg"));
+
+        var texts = drawing.Descendants().Where(static element => element.Name.LocalName == "text").ToList();
+        Assert.Contains(texts, static text => text.Value.Contains(Markup, StringComparison.Ordinal));
+        Assert.Contains(texts, static text => text.Value.Contains("<script>", StringComparison.Ordinal));
+        Assert.DoesNotContain(drawing.Descendants(), static element => element.Name.LocalName is "b" or "script");
     }
 
     [Fact]

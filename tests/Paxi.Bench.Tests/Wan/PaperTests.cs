@@ -68,7 +68,8 @@ public class PaperTests
             PaperResult[] results = [new(new PaperSection("part", "A part", (_, _) => findings), findings, 1)];
             PaperPage.Write(folder.FullName, results, new PaperScale(IsQuick: true), ["paper", "--quick"]);
             string[] pictures = [.. Directory.GetFiles(Path.Combine(folder.FullName, "charts")).Select(static file => Path.GetFileName(file)).Order()];
-            Assert.Equal(["part-1.png", "part-2.png", "part-3.png"], pictures);
+            Assert.Equal(
+                ["part-1.png", "part-1.svg", "part-2.png", "part-2.svg", "part-3.png", "part-3.svg"], pictures);
             var page = File.ReadAllText(Path.Combine(folder.FullName, "report.html"));
             Assert.Contains("published: 0 of 1 within tolerance, 1 known to differ", page, StringComparison.Ordinal);
             Assert.Contains("model: 2 of 3 within tolerance, 0 known to differ", page, StringComparison.Ordinal);

@@ -18,7 +18,7 @@ internal sealed record Line(string Name, Ink Ink, IReadOnlyList<(double X, doubl
 
 /// <summary>
 /// A plot with a fixed layout, so that labels can be placed to the pixel before it is drawn. The title is drawn only in
-/// the PNG file, because the page has it as a heading.
+/// the saved files, because the page has it as a heading.
 /// </summary>
 internal sealed class Chart : IDisposable
 {
@@ -39,7 +39,7 @@ internal sealed class Chart : IDisposable
     private readonly float _left;
     private readonly float _right;
 
-    /// <param name="name">The image file's name, in lower case.</param>
+    /// <param name="name">The name of the image files, in lower case.</param>
     /// <param name="right">Pixels to the right of the axes for the names of lines.</param>
     public Chart(string name, string title, Scale x, Scale y, int height = 300, double right = 20)
     {
@@ -210,10 +210,10 @@ internal sealed class Chart : IDisposable
         return ChartSvg.ForPage(_plot.GetSvgXml(Width, Height), $"{page}-{Name}", Title, Width, Height);
     }
 
-    /// <summary>Saves the chart with its title, at double resolution for high-density screens.</summary>
+    /// <summary>Saves the chart with its title as SVG, and as PNG at double resolution.</summary>
     /// <param name="subject">A subtitle that describes the run, because images are shared without their page.</param>
-    /// <exception cref="IOException">The file cannot be written.</exception>
-    public void SavePng(string folder, string subject)
+    /// <exception cref="IOException">A file cannot be written.</exception>
+    public void Save(string folder, string subject)
     {
         const double Margin = 14;
         Finish();
@@ -224,10 +224,12 @@ internal sealed class Chart : IDisposable
         ]);
         _plot.Add.Plottable(titles);
         _plot.Layout.Fixed(new PixelPadding(_left, _right, Bottom, Top + TitleRoom));
+        var drawing = _plot.GetSvgXml(Width, Height + TitleRoom);
         _plot.ScaleFactor = PngScale;
         var picture = _plot.GetImageBytes(Width * PngScale, (Height + TitleRoom) * PngScale, ImageFormat.Png);
         _plot.ScaleFactor = 1;
         _plot.Remove(titles);
+        ReplacedFile.WriteText(Path.Combine(folder, $"{Name}.svg"), drawing);
         ReplacedFile.Write(Path.Combine(folder, $"{Name}.png"), file => file.Write(picture));
     }
 
