@@ -81,7 +81,7 @@ internal static class KnownDifferences
         new("leaderless", "C: mean of wpaxos, fz = 1 at 70 % locality, against epaxos", null, 87.3, ForwardedToTokyo),
         new("leaderless", "I: mean of wpaxos, fz = 1 at 70 % locality, against epaxos", null, 125, ForwardedToTokyo),
         new("sdpaxos", "5 replicas 100 ms apart, busy: median, one round trip", 144, 150, EarlierSlots),
-        new("sdpaxos", "the sequencer dies: longest write in OR, 300 to 400", 699, 700, ElectionTimeout),
+        new("sdpaxos", "the sequencer dies: longest write in OR, 300 to 400", 642, 642, ElectionTimeout),
         new("blockchain", "5 miners, d/T = 0.3: heights with a fork, 1 - exp(-0.8 d/T)", null, 19.2, LaggingMiners),
         new("blockchain", "5 miners, d/T = 1: heights with a fork, 1 - exp(-0.8 d/T)", 47.2, 45.1, LaggingMiners),
         new("locality", "mean at 70 % locality, every key at the nearest mean", null, 35.8, RandomSteals),
