@@ -52,8 +52,9 @@ internal static class PaxiCommandLine
         var parsed = root.Parse(flags.Arguments, Parsing);
         var subcommand = parsed.CommandResult.Command as Subcommand;
         var name = subcommand is null ? "paxi" : context.NameOf(subcommand.Name);
+        var mayBeJsonHelp = isJson && UsageErrors.FindAmbiguousOption(parsed, context) is null;
         var status = arguments.Count == 0 ? PrintHelp(context, root)
-            : isJson && HelpRequest.TryPrintJson(context.Out, "paxi", root, arguments, Parsing) ? ExitStatus.Good
+            : mayBeJsonHelp && HelpRequest.TryPrintJson(context.Out, "paxi", root, arguments, Parsing) ? ExitStatus.Good
             : await RunAsync(parsed, flags, name, context, cancellation);
         if (isJson && status != ExitStatus.Good && !context.HasPrinted)
         {
@@ -81,13 +82,14 @@ internal static class PaxiCommandLine
         try
         {
             var subcommand = parsed.CommandResult.Command as Subcommand;
-            if (subcommand is { HasTemporaryFiles: true } && !context.InShell)
+            if (subcommand is { KeepsInterrupts: true } || context.InShell)
             {
-                return await Hangup.InterruptsAsync(token => parsed.InvokeAsync(Invocation, token), cancellation);
+                return await parsed.InvokeAsync(Uninterrupted, cancellation);
             }
 
-            return await parsed.InvokeAsync(
-                subcommand is { KeepsInterrupts: true } || context.InShell ? Uninterrupted : Invocation, cancellation);
+            return subcommand is { KeepsHangups: true }
+                ? await parsed.InvokeAsync(Invocation, cancellation)
+                : await Hangup.InterruptsAsync(parsed, Invocation, cancellation);
         }
         catch (UsageException problem)
         {

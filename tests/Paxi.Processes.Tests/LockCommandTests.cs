@@ -35,6 +35,31 @@ public sealed class LockCommandTests(LockCommandTests.Replica replica) : IClassF
     }
 
     [LinuxFact]
+    public async Task The_command_gets_the_callers_input_but_not_the_rest_of_a_script()
+    {
+        Assert.Equal((0, "text"), await RunAsync("echo text | \"$@\" cat"));
+
+        // The comment is longer than what the shell has read ahead.
+        await using var shell = PaxiProcess.Start("shell", "--config", replica.Cluster.ConfigurationFile);
+        await shell.Input.WriteAsync($"lock {_name} -- cat\n#{new string('-', 20_000)}\nput {_name} 1\n");
+        shell.Input.Close();
+        Assert.Equal((0, "ok"), (await shell.ExitStatusAsync(Timeout), string.Join('\n', shell.Output)));
+    }
+
+    [LinuxTheory]
+    [InlineData("watch k", 130)]
+    [InlineData("shell <<<'watch k'", 3)]
+    public async Task SIGHUP_lets_other_subcommands_clean_up_as_SIGTERM_does(string command, int status)
+    {
+        var config = replica.Cluster.ConfigurationFile;
+        await using var process = PaxiProcess.StartInScript(
+            $"exec env --default-signal \"$@\" {command} --config '{config}' 2>&1");
+        await process.UntilOutputAsync("watching", Timeout);
+        await ExternalProgram.RunAsync("sh", "-c", $"kill -HUP {process.Id}");
+        Assert.Equal(status, await process.ExitStatusAsync(Timeout));
+    }
+
+    [LinuxFact]
     public async Task No_signal_is_blocked_and_only_what_nohup_ignores_stays_ignored()
     {
         const string Show = "\"$@\" -- grep -E '^Sig(Blk|Ign)' /proc/self/status";

@@ -14,7 +14,7 @@ internal static class BenchCommandLine
 {
     private const string Program = "paxi-bench";
 
-    /// <summary>The time allowed for stopping child processes after Ctrl-C or SIGTERM.</summary>
+    /// <summary>The time allowed for stopping child processes after Ctrl-C, SIGTERM or SIGHUP.</summary>
     private static readonly TimeSpan Termination = TimeSpan.FromSeconds(20);
 
     /// <summary>Disables response files, because @FILE names a saved candidate here.</summary>
@@ -107,14 +107,16 @@ internal static class BenchCommandLine
                 return ExitStatus.Good;
             }
 
-            return await BenchHelp.WithoutGeneratedDefaults(parsed).InvokeAsync(
+            return await Hangup.InterruptsAsync(
+                BenchHelp.WithoutGeneratedDefaults(parsed),
                 new InvocationConfiguration
                 {
                     EnableDefaultExceptionHandler = false,
                     ProcessTerminationTimeout = Termination,
                     Output = output,
                     Error = error,
-                });
+                },
+                CancellationToken.None);
         }
         catch (UsageException problem)
         {

@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Common;
 using Spectre.Console;
 
 namespace Paxi.Node.Cli;
@@ -12,25 +13,26 @@ internal sealed class CliContext
 
     private readonly Func<int> _width;
     private readonly PrintedStream _printed;
+    private readonly Stream? _input;
 
     private CliContext(CliContext outer)
     {
-        (_printed, Out, Error, Input, Terminal, _width) =
-            (outer._printed, outer.Out, outer.Error, Stream.Null, outer.Terminal, outer._width);
+        (_printed, Out, Error, Terminal, _width) =
+            (outer._printed, outer.Out, outer.Error, outer.Terminal, outer._width);
         InShell = true;
     }
 
     /// <param name="output">Standard output.</param>
     /// <param name="error">Standard error.</param>
-    /// <param name="input">Standard input.</param>
+    /// <param name="input">Standard input; null if it is closed.</param>
     /// <param name="terminal">Whether standard output is an interactive terminal.</param>
     /// <param name="width">Returns the terminal's current width in columns. It is ignored without a terminal.</param>
-    public CliContext(Stream output, TextWriter error, Stream input, bool terminal, Func<int> width)
+    public CliContext(Stream output, TextWriter error, Stream? input, bool terminal, Func<int> width)
     {
         _printed = output as PrintedStream ?? new PrintedStream(output);
         Out = StandardStreams.Writer(_printed);
         Error = new ErrorWriter(error);
-        Input = input;
+        _input = input;
         Terminal = terminal;
         _width = terminal ? () => Math.Max(40, width()) : static () => PipedWidth;
     }
@@ -53,12 +55,13 @@ internal sealed class CliContext
     /// <summary>Whether something went to standard output since <see cref="BeginCommand"/>.</summary>
     public bool HasPrinted => _printed.IsUsed;
 
-    public Stream Input { get; }
-
     public bool Terminal { get; }
 
     /// <summary>Whether subcommands run in <c>paxi shell</c>, with no program name and no standard input.</summary>
     public bool InShell { get; }
+
+    /// <summary>Whether the standard input of this process holds the shell's further commands.</summary>
+    public bool InScript { get; private init; }
 
     public int Width => _width();
 
@@ -83,7 +86,28 @@ internal sealed class CliContext
     public bool FindsLocalCluster { get; init; }
 
     /// <summary>Creates a copy of this context for the subcommands that run inside the shell.</summary>
-    public CliContext ForShell(Func<string?, IClusterAccess> openCluster) => new(this) { OpenCluster = openCluster };
+    public CliContext ForShell(Func<string?, IClusterAccess> openCluster, bool isScript = false) =>
+        new(this) { OpenCluster = openCluster, InScript = isScript };
+
+    /// <summary>The stream to read if <paramref name="path"/> is <c>-</c>.</summary>
+    /// <inheritdoc cref="CheckInput" path="/exception"/>
+    public Stream InputFor(string path)
+    {
+        CheckInput(path);
+        return _input ?? Stream.Null;
+    }
+
+    /// <summary>Checks a path that a subcommand will read, so that it takes no missing input for empty data.</summary>
+    /// <exception cref="UsageException">The path refers to standard input, which is not available.</exception>
+    public void CheckInput(string path)
+    {
+        if (_input is null && Files.IsStandardInput(path))
+        {
+            throw new UsageException(InShell
+                ? "a command in the shell cannot read standard input; use a file instead"
+                : "standard input is closed; redirect it from a file or a pipe");
+        }
+    }
 
     /// <summary>Standard output for data that must arrive completely: a write that fails throws.</summary>
     /// <exception cref="IOException">It is closed.</exception>

@@ -1,3 +1,5 @@
+using System.CommandLine;
+using System.CommandLine.Invocation;
 using System.Runtime.InteropServices;
 using Paxi.Node.Hosting;
 
@@ -49,27 +51,30 @@ internal static class Hangup
         return Status;
     }
 
-    /// <summary>Runs a subcommand that SIGHUP interrupts as Ctrl-C does.</summary>
+    /// <summary>Runs a subcommand that SIGHUP interrupts as SIGTERM does, so that it can clean up.</summary>
     public static async Task<int> InterruptsAsync(
-        Func<CancellationToken, Task<int>> run, CancellationToken cancellation)
+        ParseResult parsed, InvocationConfiguration configuration, CancellationToken cancellation)
     {
+        // System.CommandLine also leaves SIGTERM to the runtime in these cases.
+        if (parsed.Action is not AsynchronousCommandLineAction
+            || configuration.ProcessTerminationTimeout is not { } timeout)
+        {
+            return await parsed.InvokeAsync(configuration, cancellation);
+        }
+
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var registration = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
         {
             signal.Cancel = true;
+            _ = stop.CancelAsync();
             received.TrySetResult();
         });
-        var running = run(stop.Token);
-        if (await Task.WhenAny(running, received.Task) == running)
-        {
-            return await running;
-        }
-
-        await stop.CancelAsync();
-        await ((Task)running).WaitAsync(StopTimeout, CancellationToken.None)
+        var running = parsed.InvokeAsync(configuration, stop.Token);
+        await Task.WhenAny(running, received.Task);
+        await ((Task)running).WaitAsync(timeout, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return Status;
+        return running.IsCompleted ? await running : Status;
     }
 
     private static bool HasTerminal()

@@ -107,11 +107,16 @@ internal static class HelpScreen
     {
         var parts = new List<string> { context.NameOf(command.Name) };
         parts.AddRange(command.Options.Where(option => option.Required).Select(Label));
-        parts.AddRange(command.Arguments.Select(argument =>
+        parts.AddRange(command.Arguments.Where(argument => argument != command.OtherCommand).Select(argument =>
             (argument.Arity.MinimumNumberOfValues == 0 ? $"[{argument.Name}]" : argument.Name) + (argument.Arity.MaximumNumberOfValues > 1 ? "..." : "")));
         if (command.Options.Any(option => !option.Required))
         {
             parts.Add("[options]");
+        }
+
+        if (command.OtherCommand is { } other)
+        {
+            parts.Add($"[-- {other.Name}...]");
         }
 
         return string.Join(' ', parts);

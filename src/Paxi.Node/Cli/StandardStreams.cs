@@ -10,7 +10,8 @@ internal static class StandardStreams
     /// <summary><c>O_CLOEXEC</c> on Linux.</summary>
     private const long ClosesOnExec = 0x80000;
 
-    public static Stream Input() => IsGiven(0) ? Console.OpenStandardInput() : Stream.Null;
+    /// <returns>Null if it is closed.</returns>
+    public static Stream? Input() => IsGiven(0) ? Console.OpenStandardInput() : null;
 
     public static PrintedStream Output() => Open(1, Console.OpenStandardOutput);
 

@@ -34,8 +34,11 @@ internal sealed class Subcommand : Command
     /// <summary>Whether Ctrl-C is left to the subcommand or the runtime, instead of cancelling its token.</summary>
     public bool KeepsInterrupts { get; init; }
 
-    /// <summary>Whether SIGHUP cancels its token, so that it can delete its unfinished files.</summary>
-    public bool HasTemporaryFiles { get; init; }
+    /// <summary>Whether the subcommand handles SIGHUP itself. Otherwise the signal has the effect of SIGTERM.</summary>
+    public bool KeepsHangups { get; init; }
+
+    /// <summary>The argument that holds the command line of another program, which belongs after <c>--</c>.</summary>
+    public Argument? OtherCommand { get; init; }
 
     /// <summary>Sets an action that needs a cluster, and adds <c>--at</c> and the credential options.</summary>
     public void RunsOnCluster(

@@ -9,6 +9,11 @@ internal static class UsageErrors
     /// <summary>The line to print, or null when the command line is good.</summary>
     public static string? Find(ParseResult parsed, CliContext context)
     {
+        if (FindAmbiguousOption(parsed, context) is { } ambiguous)
+        {
+            return ambiguous;
+        }
+
         if (parsed.Action is not System.CommandLine.Invocation.ParseErrorAction && parsed.Errors.Count == 0)
         {
             return parsed.CommandResult.Command is Subcommand good ? FindStrayOption(parsed, good, context) : null;
@@ -20,6 +25,25 @@ internal static class UsageErrors
         }
 
         return FindStrayOption(parsed, subcommand, context) ?? $"{context.NameOf(subcommand.Name)}: {Describe(parsed, subcommand)}; see {context.NameOf(subcommand.Name)} --help";
+    }
+
+    /// <summary>
+    /// Finds a word that the parser would remove from another program's command line, as in <c>lock a ./job -h db</c>.
+    /// </summary>
+    public static string? FindAmbiguousOption(ParseResult parsed, CliContext context)
+    {
+        if (parsed.CommandResult.Command is not Subcommand { OtherCommand: { } other } subcommand
+            || parsed.GetResult(other) is not { Tokens: [var program, ..] })
+        {
+            return null;
+        }
+
+        var name = context.NameOf(subcommand.Name);
+        var taken = parsed.Tokens.SkipWhile(token => !ReferenceEquals(token, program))
+            .FirstOrDefault(static token => token.Type is TokenType.Option or TokenType.DoubleDash);
+        return taken is null ? null
+            : $"{name}: {Inputs.Quote(taken.Value)} could belong to {name} or to {Inputs.Quote(program.Value)}; "
+                + $"put the options of {name} first, then --, and then {other.Name}; see {name} --help";
     }
 
     /// <summary>A misspelt option would otherwise be taken for a value: <c>put key --jsn</c>.</summary>

@@ -88,6 +88,10 @@ internal static class Files
     public static bool IsStandardOutput(string path) =>
         path == "-" || (!OperatingSystem.IsWindows() && AreSame(path, "/dev/stdout"));
 
+    /// <summary>Whether the path is <c>-</c> or refers to standard input, like <c>/dev/stdin</c>.</summary>
+    public static bool IsStandardInput(string path) =>
+        path == "-" || (path.Length > 0 && !OperatingSystem.IsWindows() && AreSame(path, "/dev/stdin"));
+
     private static string Resolved(string path, int links = 8)
     {
         var full = Path.GetFullPath(path);

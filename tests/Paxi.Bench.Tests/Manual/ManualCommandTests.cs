@@ -84,7 +84,7 @@ public sealed class ManualCommandTests
             """;
         string[] expected =
         [
-            "p:4: paxi-bench local --clients 2 --set 'grid.fz = 1'", "p:6: paxi shell", "p:6: paxi get a#;b",
+            "p:4: paxi-bench local --clients 2 --set 'grid.fz = 1'", "p:6: paxi shell", "p:6: paxi get 'a#;b'",
             "p:7: paxi up", "p:8: paxi status", "p:9: paxi server", "p:13: paxi leave 4.2 --at host:1",
         ];
         Assert.Equal(expected, PageCommands.Find("p", page.Split('\n')).Select(static command => command.ToString()));

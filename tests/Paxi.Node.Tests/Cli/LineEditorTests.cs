@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 using Paxi.Tests;
 using Xunit;
 
@@ -84,6 +85,23 @@ public sealed class LineEditorTests : IDisposable
         _history.Save();
         var mode = File.GetUnixFileMode(Path.Combine(_directory, "paxi", "history"));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, mode);
+    }
+
+    [Fact]
+    public void The_prompt_reads_all_lines_of_a_command_and_keeps_only_single_lines_in_the_history()
+    {
+        var keys = new Script(
+            "put a 'x‹Enter›‹Tab›delete b‹Enter›'‹Enter›" + "delete b \\‹Enter›‹^C›"
+            + "put a \"$x‹Enter›delete b‹Enter›\"‹Enter›" + "get a‹Enter›‹^D›");
+        var editor = new LineEditor(_output, keys, static () => 40, _history, static (_, _) => new Completions(0, []));
+        var prompt = new ShellPrompt(editor, _history, static text => text);
+
+        Assert.Equal(["put", "a", "x\n\tdelete b\n"], prompt.Read());
+        Assert.Throws<UsageException>(prompt.Read);
+        Assert.Throws<UsageException>(prompt.Read);
+        Assert.Equal(["get", "a"], prompt.Read());
+        Assert.Null(prompt.Read());
+        Assert.Equal(["first", "second", "get a"], _history.Lines);
     }
 
     [Fact]

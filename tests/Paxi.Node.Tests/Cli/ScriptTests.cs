@@ -38,9 +38,11 @@ public sealed class ScriptTests : CommandLineSpec
     public async Task The_shell_gives_json_to_each_line()
     {
         Cluster.Replica = static (_, _) => (HttpStatusCode.OK, Epoch);
-        Input = Encoding.UTF8.GetBytes("members\nput\nmembers --json\nnothing\nget 'k\nhelp get\n");
+        Input = Encoding.UTF8.GetBytes("members\nput\nmembers --json\nnothing\nhelp get\nget 'k\n");
         var lines = (await RunAsync("shell --json")).Out.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal(["done", "failed", "done", "failed", "failed", "get"], lines.Select(static line => line.Split('"')[3]));
+        Assert.Equal(
+            ["done", "failed", "done", "failed", "get", "failed"],
+            lines.Select(static line => line.Split('"')[3]));
     }
 
     [Theory]
@@ -110,6 +112,14 @@ public sealed class ScriptTests : CommandLineSpec
         Assert.Equal((0, ""), (ran.Status, ran.Error));
         Assert.Contains("put 42 hello", ran.Out, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("lock job ./job -h db1", "-h")]
+    [InlineData("lock job ./job --json --help", "--json")]
+    [InlineData("lock --ttl 5 job ./job orders --timeout=30", "--timeout")]
+    [InlineData("lock job job -- orders", "--")]
+    public async Task Lock_takes_no_word_from_its_command(string line, string word) => Assert.Contains(
+        $"'{word}' could belong to paxi lock or to", await ErrorOfAsync(line.Split(' ')), StringComparison.Ordinal);
 
     [Fact]
     public async Task Help_is_a_word_too()

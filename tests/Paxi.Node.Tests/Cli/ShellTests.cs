@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Node.Cli;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
@@ -43,13 +44,12 @@ public sealed class ShellTests : CommandLineSpec
     [Fact]
     public async Task AnErrorDoesNotEndIt()
     {
-        var ran = await ShellAsync("put\ngte x\nput 'a\ndelete a\nput a 1\n");
+        var ran = await ShellAsync("put\ngte x\ndelete a\nput a 1\n");
         Assert.Equal("ok\n", ran.Out);
         Assert.Equal(
             """
             put: KEY is missing: the key, 1 to 4096 bytes of UTF-8; see put --help
             there is no command 'gte'; did you mean get?; help lists them
-            a quote is not closed: '
             delete: failed, without effect: not in this test
 
             """.ReplaceLineEndings("\n"), ran.Error);
@@ -98,21 +98,70 @@ public sealed class ShellTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("a b", "a|b")]
-    [InlineData("  a\t b  ", "a|b")]
-    [InlineData("'a b' \"c d\"", "a b|c d")]
-    [InlineData("a'b c'd", "ab cd")]
-    [InlineData("''", "")]
-    [InlineData(@"a\ b \'", "a b|'")]
-    [InlineData(@"'a\b' ""a\""b""", @"a\b|a""b")]
-    public void Words(string line, string expected) => Assert.Equal(expected, string.Join('|', ShellWords.Split(line)));
+    [InlineData("put a 'one\ndelete b\n# three'\n", "one\ndelete b\n# three")]
+    [InlineData("# that's it\nput a \\\n  1 # it's one\n", "1")]
+    [InlineData("put a \\\r\n'1\r\n2'\r\n\r\n", "1\r\n2")]
+    [InlineData("put a [1,*]", "[1,*]")]
+    public async Task A_command_can_have_several_lines_and_comments(string script, string value)
+    {
+        var ran = await ShellAsync(script);
+        Assert.Equal((0, "ok\n", ""), (ran.Status, ran.Out, ran.Error));
+        Assert.Equal(value, Encoding.UTF8.GetString(_store["a"].Span));
+        Assert.Single(Cluster.Sent);
+    }
 
     [Theory]
-    [InlineData("plain")]
-    [InlineData("")]
-    [InlineData("two words")]
-    [InlineData(@"it's a \ ""mess""")]
-    public void AQuotedWordReadsBack(string word) => Assert.Equal([word], ShellWords.Split(ShellWords.Quote(word)));
+    [InlineData("put b 'x\nput c 1\n", "a quote is not closed")]
+    [InlineData("delete b \\\n", "ends after a \\")]
+    [InlineData("delete b \\", "ends after a \\")]
+    [InlineData("put b - <<END\nput c 1\nEND\n", "use < as text")]
+    [InlineData("put b 1; put c 1\n", "use ; as text")]
+    [InlineData("put b \"$HOME\"\nput c 1\n", "use $ as text")]
+    [InlineData("put b `\nput c 1\n`\n", "use ` as text")]
+    [InlineData("put b ~\nput c 1\n", "use ~ as text")]
+    [InlineData("put b '\uFFFD\nput c 1\n'\n", "not valid UTF-8")]
+    [InlineData("exit 1\nput c 1\n", "exit takes no argument")]
+    public async Task A_script_stops_before_a_command_that_is_refused(string rest, string reason)
+    {
+        var ran = await ShellAsync($"put a '\n'\n{rest}");
+        Assert.Equal(2, ran.Status);
+        Assert.StartsWith("paxi shell: stopped before line 3: ", ran.Error, StringComparison.Ordinal);
+        Assert.Contains(reason, ran.Error, StringComparison.Ordinal);
+        Assert.Single(Cluster.Sent);
+    }
+
+    [Fact]
+    public async Task The_size_of_a_command_is_bounded_but_not_that_of_a_script()
+    {
+        var put = $"put a '{new string('\n', ShellWords.MaxCharacters / 3)}'\n";
+        var ran = await ShellAsync($"{put}{put}{put}put b '{new string('\n', ShellWords.MaxCharacters)}'\nput c 1\n");
+        Assert.Equal((2, "ok\nok\nok\n"), (ran.Status, ran.Out));
+        Assert.Contains($"at most {ShellWords.MaxCharacters} characters", ran.Error, StringComparison.Ordinal);
+    }
+
+    [LinuxTheory]
+    [InlineData("put a -")]
+    [InlineData("put a --file /dev/stdin")]
+    [InlineData("import -")]
+    [InlineData("import /dev/fd/0")]
+    [InlineData("placement apply /dev/stdin")]
+    public async Task A_command_cannot_read_standard_input(string line)
+    {
+        var ran = await ShellAsync($"{line}\n");
+        Assert.Equal(2, ran.Status);
+        Assert.Contains("cannot read standard input", ran.Error, StringComparison.Ordinal);
+        Assert.Empty(Cluster.Sent);
+    }
+
+    [Fact]
+    public async Task A_closed_standard_input_is_not_an_empty_value()
+    {
+        using var error = new StringWriter();
+        var context = new CliContext(Stream.Null, error, null, false, () => 80) { OpenCluster = _ => Cluster };
+        Assert.Equal(2, await PaxiCommandLine.RunAsync(["put", "a", "-"], context));
+        Assert.Contains("standard input is closed", error.ToString(), StringComparison.Ordinal);
+        Assert.Empty(Cluster.Sent);
+    }
 
     [Theory]
     [InlineData("", "get put delete cas add watch lease lock compact retention export import status owner history consensus members leave remove transfer-leader crash drop slow flaky partition heal quota placement upgrade help exit")]

@@ -26,7 +26,6 @@ internal static class BackupSubcommands
         var subcommand = new Subcommand(
             "backup", HelpGroup.Run, "Back up all keys of a running cluster", "paxi backup keys.backup")
         {
-            HasTemporaryFiles = true,
             InShell = false,
             Notes =
             [
@@ -122,7 +121,8 @@ internal static class BackupSubcommands
                 "With wpaxos, they are higher too. Placement rules that differ from those of the backup are reported, "
                 + "and not changed.",
                 "If the quota or the retention differs from that of the backup, the command prints how to set it.",
-                "A snapshot or db file of etcd 3.4 to 3.7 is an exception: its revisions and leases are restored. "
+                "A snapshot or db file of etcd 3.4 to 3.7 is an exception: its revisions and leases are restored, "
+                + "which needs a total order, as in paxos. "
                 + "A cluster to which clients have written is refused, even with --overwrite.",
                 "Exit status: 0 success, 1 failed or the cluster already has keys, 2 the file is truncated or damaged, "
                 + "3 unknown whether the last keys were written.",
@@ -135,7 +135,7 @@ internal static class BackupSubcommands
             var path = parsed.GetRequiredValue(file);
             try
             {
-                using var input = await Files.LoadAsync(() => new RestoreInput(path, context.Input), cancellation);
+                using var input = await OpenAsync(context, path, cancellation);
                 var restore = await Files.LoadAsync(
                     () => Prepare(context, cluster, input, parsed.GetValue(timeToLive), cancellation), cancellation);
                 return await StoreCall.RunAsync(context, common, parsed, cluster, async call =>
@@ -216,7 +216,7 @@ internal static class BackupSubcommands
         SavedPlacement? placement;
         try
         {
-            using var input = await Files.LoadAsync(() => new RestoreInput(path, context.Input), cancellation);
+            using var input = await OpenAsync(context, path, cancellation);
             if (input.IsOfEtcd)
             {
                 var snapshot = await Files.LoadAsync(input.ReadSnapshot, cancellation);
@@ -310,4 +310,7 @@ internal static class BackupSubcommands
     }
 
     private static string Keys(long count) => BackupFile.Keys(count);
+
+    private static Task<RestoreInput> OpenAsync(CliContext context, string path, CancellationToken cancellation) =>
+        Files.LoadAsync(() => new RestoreInput(path, context.InputFor(path)), cancellation);
 }

@@ -16,7 +16,6 @@ internal static class ExportSubcommands
         var subcommand = new Subcommand(
             "export", HelpGroup.Store, "Export the keys of one instant to a file", "paxi export keys.jsonl")
         {
-            HasTemporaryFiles = true,
             Notes =
             [
                 "The format is JSON Lines: a header, one line per key, and a last line with the key count. "

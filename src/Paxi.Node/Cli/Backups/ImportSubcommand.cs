@@ -47,7 +47,8 @@ internal static class ImportSubcommand
             var path = parsed.GetRequiredValue(file);
             try
             {
-                using var source = await Files.LoadAsync(() => ExportSource.Open(path, context.Input), cancellation);
+                var input = context.InputFor(path);
+                using var source = await Files.LoadAsync(() => ExportSource.Open(path, input), cancellation);
                 var summary = await Files.LoadAsync(source.Check, cancellation);
                 return await StoreCall.RunAsync(
                     context, common, parsed, cluster,

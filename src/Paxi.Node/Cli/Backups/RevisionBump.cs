@@ -22,8 +22,8 @@ internal static class RevisionBump
             InShell = false,
             Notes =
             [
-                "Revisions, fencing tokens and lease IDs continue above all earlier ones. Every watch fails, "
-                + "and every lease expires with its keys and locks. Other keys do not change.",
+                "With a total order, as in paxos, revisions, fencing tokens and lease IDs continue above all earlier "
+                + "ones. Every watch fails, and every lease expires with its keys and locks. Other keys do not change.",
                 "With wpaxos, each key gets a higher revision at its next write, and every holder loses its lock. "
                 + "Keys keep their time to live. Restart the watches afterwards.",
                 "This command needs the members permission. With wpaxos, and at its first use in an upgraded "

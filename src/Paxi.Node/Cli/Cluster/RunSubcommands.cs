@@ -42,6 +42,7 @@ internal static class RunSubcommands
         var subcommand = new Subcommand("up", HelpGroup.Run, "Run all replicas in this process", "paxi up")
         {
             InShell = false,
+            KeepsHangups = true,
             Notes =
             [
                 "Without a configuration file, this runs a built-in sample of nine wpaxos replicas, "
@@ -102,6 +103,7 @@ internal static class RunSubcommands
             "server", HelpGroup.Run, "Run one replica in this process", "paxi server --id 1.1")
         {
             InShell = false,
+            KeepsHangups = true,
             Notes = JoinOptions.Notes,
         };
         subcommand.Add(id);

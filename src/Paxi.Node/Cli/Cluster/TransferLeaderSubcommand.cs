@@ -20,6 +20,7 @@ internal static class TransferLeaderSubcommand
         {
             Notes =
             [
+                "The protocol must have one leader, as paxos and raft do. In wpaxos, each key has its own owner.",
                 "The command finds the current leader and sends it the request. Run it on the leader's machine, unless "
                 + "the cluster has users and sets paxi.epochs.changes = on. A leader that gets SIGTERM transfers "
                 + "its leadership automatically.",

@@ -46,6 +46,7 @@ internal static class PlacementSubcommand
 
             var path = word != Apply ? throw new UsageException($"ACTION must be apply; got {Inputs.Quote(word)}")
                 : parsed.GetValue(file) ?? throw new UsageException("apply needs a FILE with the rules");
+            context.CheckInput(path);
             var rules = await Files.LoadAsync(() => PlacementFile.Load(path), cancellation);
             var apply = new PlacementApply(context, cluster, rules)
             {

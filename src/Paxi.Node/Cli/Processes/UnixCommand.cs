@@ -32,7 +32,8 @@ internal sealed class UnixCommand : IRunningCommand
     /// <param name="deadline">When the watchdog kills the command, in ticks of the machine's clock.</param>
     /// <exception cref="Win32Exception">It cannot be started.</exception>
     public UnixCommand(
-        string[] words, Dictionary<string, string> environment, bool outputToError, bool resetsTerminal, long deadline)
+        string[] words, Dictionary<string, string> environment, CommandStreams streams, bool resetsTerminal,
+        long deadline)
     {
         // The runtime's handler takes every exit status if this is process 1 or was started with SIGCHLD ignored.
         _childSignalAction = Libc.SetChildSignalAction(null);
@@ -58,7 +59,7 @@ internal sealed class UnixCommand : IRunningCommand
                 Libc.SetSubreaper(true);
             }
 
-            _id = Start(words, [.. environment.Select(static entry => $"{entry.Key}={entry.Value}")], outputToError);
+            _id = Start(words, [.. environment.Select(static entry => $"{entry.Key}={entry.Value}")], streams);
             _watchdog?.CommandStarted(_id);
         }
         catch (Win32Exception)
@@ -136,9 +137,11 @@ internal sealed class UnixCommand : IRunningCommand
     }
 
     /// <summary>Follows the rules of <c>execvp</c>.</summary>
-    private static int Start(string[] words, string[] environment, bool outputToError)
+    private static int Start(string[] words, string[] environment, CommandStreams streams)
     {
-        (int, int)[] redirections = outputToError ? [(2, 1)] : [];
+        using var empty = streams.HasEmptyInput ? File.OpenHandle("/dev/null", share: FileShare.ReadWrite) : null;
+        (int, int)[] input = empty is null ? [] : [((int)empty.DangerousGetHandle(), 0)];
+        (int, int)[] redirections = streams.OutputToError ? [.. input, (2, 1)] : input;
         var error = Libc.NoSuchFile;
         foreach (var file in CommandPath.Candidates(words[0]))
         {

@@ -15,10 +15,14 @@ internal sealed class WindowsCommand : IRunningCommand
     private readonly Process _process;
 
     /// <exception cref="Win32Exception">It cannot be started.</exception>
-    public WindowsCommand(string[] words, Dictionary<string, string> environment, bool outputToError)
+    public WindowsCommand(string[] words, Dictionary<string, string> environment, CommandStreams streams)
     {
         var file = CommandPath.Candidates(words[0]).FirstOrDefault() ?? throw new Win32Exception(FileNotFound);
-        var start = new ProcessStartInfo(file, words.Skip(1)) { RedirectStandardOutput = outputToError };
+        var start = new ProcessStartInfo(file, words.Skip(1))
+        {
+            RedirectStandardInput = streams.HasEmptyInput,
+            RedirectStandardOutput = streams.OutputToError,
+        };
         start.Environment.Clear();
         foreach (var (name, value) in environment)
         {
@@ -26,7 +30,12 @@ internal sealed class WindowsCommand : IRunningCommand
         }
 
         _process = Process.Start(start)!;
-        Ended = WaitAsync(outputToError);
+        if (streams.HasEmptyInput)
+        {
+            _process.StandardInput.Close();
+        }
+
+        Ended = WaitAsync(streams.OutputToError);
     }
 
     public Task<int> Ended { get; }

@@ -27,8 +27,9 @@ internal sealed class LineEditor(TextWriter output, IKeys keys, Func<int> width,
     /// <summary>Waits for a line.</summary>
     /// <param name="prompt">The prompt as plain text.</param>
     /// <param name="promptShown">The same with styles.</param>
-    /// <returns>The line; null at Ctrl-D on an empty one.</returns>
-    public string? Read(string prompt, string promptShown)
+    /// <param name="isContinuation">Whether the line continues a command. Tab is then text.</param>
+    /// <returns>The line; null at Ctrl-D on an empty one, and at Ctrl-C on a continuation.</returns>
+    public string? Read(string prompt, string promptShown, bool isContinuation = false)
     {
         var line = new EditLine();
         var place = history.Lines.Count;
@@ -52,6 +53,11 @@ internal sealed class LineEditor(TextWriter output, IKeys keys, Func<int> width,
                     line.End();
                     Draw(prompt, promptShown, line);
                     output.Write("^C\n");
+                    if (isContinuation)
+                    {
+                        return null;
+                    }
+
                     line.Set("");
                     place = history.Lines.Count;
                     break;
@@ -60,6 +66,9 @@ internal sealed class LineEditor(TextWriter output, IKeys keys, Func<int> width,
                     break;
                 case ConsoleKey.DownArrow or ConsoleKey.N when key.Key == ConsoleKey.DownArrow || control:
                     Recall(line, ref place, ref draft, place + 1);
+                    break;
+                case ConsoleKey.Tab when isContinuation:
+                    line.Insert("\t");
                     break;
                 case ConsoleKey.Tab:
                     Complete(line);

@@ -10,16 +10,20 @@ using Paxi.Node.Embedded;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>Runs the lines of <c>paxi shell</c> against one cluster. An error affects only its own line.</summary>
+/// <summary>
+/// Runs the commands of <c>paxi shell</c> against one cluster. A script continues after a command that fails, but not
+/// after one that <see cref="ShellWords"/> refuses, because the following lines may belong to that command.
+/// </summary>
 internal sealed class ShellSession
 {
-    private const string Prompt = "paxi> ";
-
     private readonly CliContext _context;
     private readonly IClusterAccess _cluster;
     private readonly ShellCommands _commands;
     private readonly RootCommand _root;
     private readonly ShellCompletion _completion;
+
+    /// <summary>Null if the commands come from the prompt.</summary>
+    private readonly Stream? _script;
 
     /// <summary>The number of commands that have been started.</summary>
     private long _started;
@@ -29,30 +33,42 @@ internal sealed class ShellSession
     public ShellSession(CliContext outer, IClusterAccess cluster, ShellCommands commands)
     {
         (_cluster, _commands) = (cluster, commands);
-        _context = outer.ForShell(OpenCluster);
+        _script = outer.Terminal && !Console.IsInputRedirected ? null : outer.InputFor("-");
+        _context = outer.ForShell(OpenCluster, isScript: _script is not null);
         _root = commands.Create(_context);
         _completion = new ShellCompletion(_root, cluster.Settings);
-        Input = outer.Input;
     }
 
     /// <summary>Whether each command runs as if it had <c>--json</c>.</summary>
     public bool IsJson { get; init; }
 
-    private Stream Input { get; }
-
-    /// <returns>The exit status of a script's last command; always 0 for an interactive session.</returns>
+    /// <returns>The exit status of a script's last command; 0 for an interactive session that the user ends.</returns>
     public Task<int> RunAsync(CancellationToken cancellation) =>
-        _context.Terminal && !Console.IsInputRedirected ? RunAtPromptAsync(cancellation) : RunLinesAsync(cancellation);
+        _script is null ? RunAtPromptAsync(cancellation) : RunScriptAsync(_script, cancellation);
 
-    /// <summary>Runs a pipe or file without prompt or echo. An interrupt stops the command and the shell.</summary>
-    public async Task<int> RunLinesAsync(CancellationToken cancellation)
+    /// <summary>Runs a pipe or file without prompt or echo. A signal stops the command and the shell.</summary>
+    private async Task<int> RunScriptAsync(Stream script, CancellationToken cancellation)
     {
         using var running = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         using var interrupt = CancelOn(PosixSignal.SIGINT, running);
         using var termination = CancelOn(PosixSignal.SIGTERM, running);
+        using var hangup = CancelOn(PosixSignal.SIGHUP, running);
+        using var text = new StreamReader(script, new UTF8Encoding(false), leaveOpen: true);
+        var commands = new ShellWords(text.Read);
         try
         {
-            return await RunAllLinesAsync(running.Token);
+            var status = ExitStatus.Good;
+            while (await Files.LoadAsync(commands.Read, running.Token) is { } words && !IsExit(words))
+            {
+                status = await RunCommandAsync(words, running.Token) ?? status;
+                running.Token.ThrowIfCancellationRequested();
+            }
+
+            return status;
+        }
+        catch (UsageException problem)
+        {
+            return Refuse($"paxi shell: stopped before line {commands.Line}: {problem.Message}");
         }
         catch (OperationCanceledException) when (_started > 0)
         {
@@ -68,34 +84,6 @@ internal sealed class ShellSession
             running.Cancel();
         });
 
-    private async Task<int> RunAllLinesAsync(CancellationToken cancellation)
-    {
-        using var reader = new StreamReader(Input, new UTF8Encoding(false), leaveOpen: true);
-        var status = ExitStatus.Good;
-
-        // A read of standard input ignores its cancellation token.
-        while (await reader.ReadLineAsync(cancellation).AsTask().WaitAsync(cancellation) is { } line)
-        {
-            if (line.Contains('\uFFFD', StringComparison.Ordinal))
-            {
-                // Every invalid UTF-8 byte is decoded as U+FFFD, so different keys would become equal.
-                status = Refuse("paxi shell: skipped a line that is not valid UTF-8; save the file as UTF-8");
-                continue;
-            }
-
-            if (!IsExit(line))
-            {
-                status = await RunLineAsync(line, cancellation) ?? status;
-                cancellation.ThrowIfCancellationRequested();
-                continue;
-            }
-
-            break;
-        }
-
-        return status;
-    }
-
     private async Task<int> RunAtPromptAsync(CancellationToken cancellation)
     {
         var settings = _cluster.Settings;
@@ -104,43 +92,51 @@ internal sealed class ShellSession
             + "and exit or Ctrl-D quits"));
         var history = ShellHistory.Load(ShellHistory.DefaultFile);
         var editor = new LineEditor(_context.Out, new ConsoleKeys(), () => _context.Width, history, _completion.Complete);
-        var prompt = Styled.Text(_context, Prompt, "bold");
-        while (editor.Read(Prompt, prompt) is { } line && !IsExit(line))
+        var prompt = new ShellPrompt(editor, history, text => Styled.Text(_context, text, "bold"));
+        while (ReadAt(prompt) is { } words)
         {
-            if (line.Trim().Length == 0)
-            {
-                continue;
-            }
-
-            history.Add(line);
-            history.Save();
-            using var running = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            // A signal that ends the shell first lets the command delete its unfinished files.
+            using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            using var running = CancellationTokenSource.CreateLinkedTokenSource(ending.Token);
             using var interrupt = CancelOn(PosixSignal.SIGINT, running);
-            await RunLineAsync(line, running.Token);
+            using var termination = CancelOn(PosixSignal.SIGTERM, ending);
+            using var hangup = CancelOn(PosixSignal.SIGHUP, ending);
+            history.Save();
+            await RunCommandAsync(words, running.Token);
+            if (ending.IsCancellationRequested)
+            {
+                return ExitStatus.Undecided;
+            }
         }
 
         return ExitStatus.Good;
     }
 
-    /// <returns>The exit status; null for a line without a command.</returns>
-    private async Task<int?> RunLineAsync(string line, CancellationToken cancellation)
+    /// <returns>No words for a refused command, and null if the user quits.</returns>
+    private IReadOnlyList<string>? ReadAt(ShellPrompt prompt)
     {
-        IReadOnlyList<string> words;
         try
         {
-            words = ShellWords.Split(line);
+            return prompt.Read() is { } words && !IsExit(words) ? words : null;
         }
         catch (UsageException problem)
         {
-            return Refuse(problem.Message);
+            // Lines that were pasted with the command may belong to it, as those of a here-document do.
+            ConsoleKeys.DiscardPending();
+            Refuse(problem.Message);
+            return [];
         }
+    }
 
+    /// <returns>The exit status; null for a line without a command.</returns>
+    private async Task<int?> RunCommandAsync(IReadOnlyList<string> words, CancellationToken cancellation)
+    {
         if (words is ["paxi", ..])
         {
             words = [.. words.Skip(1)];
         }
 
-        if (words.Count == 0 || words[0].StartsWith('#'))
+        if (words.Count == 0)
         {
             return null;
         }
@@ -161,7 +157,7 @@ internal sealed class ShellSession
         return await _commands.RunAsync(_root, words, _context, cancellation);
     }
 
-    /// <summary>Rejects a line. It gets a JSON object too, so that a script can match results to lines.</summary>
+    /// <summary>Rejects a command. It gets a JSON object too, so that every command has a result.</summary>
     private int Refuse(string why)
     {
         _context.Error.WriteLine(why);
@@ -173,7 +169,13 @@ internal sealed class ShellSession
         return ExitStatus.Usage;
     }
 
-    private static bool IsExit(string line) => line.Trim() is "exit" or "quit";
+    /// <exception cref="UsageException">It has an argument. A script must not continue after such a line.</exception>
+    private static bool IsExit(IReadOnlyList<string> words) => words switch
+    {
+        ["exit" or "quit"] => true,
+        ["exit" or "quit", ..] => throw new UsageException($"{words[0]} takes no argument"),
+        _ => false,
+    };
 
     private SharedCluster OpenCluster(string? config) => config is null
         ? new SharedCluster(_cluster)
@@ -213,6 +215,14 @@ internal sealed class ShellSession
     /// <summary>Reads key presses. Ctrl-C is ordinary input at the prompt, and a signal while a command runs.</summary>
     private sealed class ConsoleKeys : IKeys
     {
+        public static void DiscardPending()
+        {
+            while (Console.KeyAvailable)
+            {
+                Console.ReadKey(intercept: true);
+            }
+        }
+
         public ConsoleKeyInfo Read()
         {
             Console.TreatControlCAsInput = true;

@@ -30,7 +30,7 @@ internal static class LeaseSubcommand
                 + "revoke deletes the lease and its keys immediately.",
                 "show prints the remaining time and the keys of a lease. list prints all lease IDs.",
                 "In protocols such as wpaxos, a lease has only one key. Create it with put --ttl, "
-                + "and pass --key to renew and revoke.",
+                + "and pass --key to renew and revoke. grant, show and list are not available there.",
                 StoreSubcommands.Outcomes,
             ],
         };

@@ -28,6 +28,7 @@ internal static class LockSubcommand
             "lock", HelpGroup.Store, "Run a command while holding a lock", "paxi lock nightly -- date")
         {
             KeepsInterrupts = true,
+            OtherCommand = command,
             Notes =
             [
                 "The command gets the environment variable PAXI_LOCK_KEY, and the fencing token PAXI_LOCK_FENCE, "
@@ -36,6 +37,7 @@ internal static class LockSubcommand
                 + "killed, or is suspended until the lock is lost, they are killed.",
                 "Signals are forwarded to the command, or to its descendants after it has exited. If the lock is lost, "
                 + "all of them are killed.",
+                "The command inherits standard input. In a script for paxi shell, its input is empty.",
                 "Without a command, paxi lock prints the fencing token and the key, and holds the lock until Ctrl-C.",
                 "Exit status: that of the command, or 128 plus the number of the signal that ended it. Otherwise: "
                 + "0 released, 1 not acquired, 2 the command cannot be started, 3 the lock was lost, "
@@ -59,7 +61,7 @@ internal static class LockSubcommand
 
             async Task<int> LockAsync(StoreCall call)
             {
-                using var locked = new LockedCommand(context.InShell, cancellation);
+                using var locked = new LockedCommand(context, cancellation);
                 return await RunAsync(call, wanted, options, parsed.GetValue(once), words, locked);
             }
         });

@@ -45,13 +45,13 @@ internal sealed class LockedCommand : IDisposable
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _interrupted;
     private readonly PosixSignalRegistration[] _signals;
-    private readonly bool _isInShell;
+    private readonly CliContext _context;
     private IRunningCommand? _child;
     private bool _isDisposed;
 
-    public LockedCommand(bool isInShell, CancellationToken cancellation)
+    public LockedCommand(CliContext context, CancellationToken cancellation)
     {
-        _isInShell = isInShell;
+        _context = context;
         _interrupted = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         PosixSignal[] signals = [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP, PosixSignal.SIGQUIT];
         if (OperatingSystem.IsLinux())
@@ -128,14 +128,17 @@ internal sealed class LockedCommand : IDisposable
         var environment = InheritedState.Variables();
         environment["PAXI_LOCK_FENCE"] = held.Fence.ToString(CultureInfo.InvariantCulture);
         environment["PAXI_LOCK_KEY"] = held.Key;
+
+        // The command must not consume a part of the shell's script.
+        var streams = new CommandStreams(HasEmptyInput: _context.InScript, OutputToError: keepsOutput);
         lock (_gate)
         {
             Interrupted.ThrowIfCancellationRequested();
             try
             {
                 return _child = OperatingSystem.IsWindows()
-                    ? new WindowsCommand(words, environment, keepsOutput)
-                    : new UnixCommand(words, environment, keepsOutput, resetsTerminal: _isInShell, DeadlineOf(held));
+                    ? new WindowsCommand(words, environment, streams)
+                    : new UnixCommand(words, environment, streams, resetsTerminal: _context.InShell, DeadlineOf(held));
             }
             catch (Win32Exception fault)
             {

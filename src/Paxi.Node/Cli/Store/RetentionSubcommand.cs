@@ -17,7 +17,8 @@ internal static class RetentionSubcommand
     public static Subcommand Create(CliContext context)
     {
         var history = Size("--history",
-            "the maximum size of the revision history, which serves watches and reads of earlier revisions");
+            "the maximum size of the revision history, which serves watches and reads of earlier revisions; "
+            + StoreInputs.NeedsTotalOrder);
         var versions =
             Inputs.Number("--max-versions", "N",
                 "the number of versions to keep for each key, including the current one", 1, 10_000);

@@ -23,6 +23,9 @@ internal static class RevisionSubcommands
             [
                 "Each change is one tab-separated line: the revision, put or delete, the key and the value. "
                 + "With --json, each line is an object.",
+                "With a total order, as in paxos, the watch prints every change in one order. In wpaxos, each key has "
+                + "its own revisions and its own order, and changes can be skipped. There, --from cannot be used with "
+                + "--prefix, and starts with the key's current state.",
                 "The watch resumes after an outage. Its start and any gaps are reported on standard error.",
                 "Exit status: 0 --limit was reached; 1 the watch was refused, its revision was compacted, "
                 + "or the store was reset; 3 it did not start in time, or the cluster was replaced; 130 Ctrl-C.",
@@ -50,6 +53,8 @@ internal static class RevisionSubcommands
         {
             Notes =
             [
+                "The protocol must have a total order, as paxos and raft do. In wpaxos, paxi retention limits the old "
+                + "versions.",
                 "The store also compacts automatically when its history is full. Current values do not change.",
                 StoreSubcommands.Outcomes,
             ],

@@ -23,7 +23,7 @@ internal sealed class ScanOptions
     private readonly Option<long?> _limit = StoreInputs.Number(
         "--limit", "N", "with --prefix: print at most this many keys");
     private readonly Option<long?> _revision = StoreInputs.Number(
-        "--revision", "R", "read the store as of this revision");
+        "--revision", "R", $"read the store as of this revision; {StoreInputs.NeedsTotalOrder}");
 
     public Option[] All => [_prefix, _keysOnly, _count, _descending, _limit, _revision];
 

@@ -8,6 +8,8 @@ namespace Paxi.Node.Cli;
 /// <summary>The arguments and options that name ranges, revisions and leases.</summary>
 internal static class StoreInputs
 {
+    public const string NeedsTotalOrder = "this needs a protocol with a total order, such as paxos, and not wpaxos";
+
     private const string Positive = "a whole number, 1 or more";
 
     public static Option<bool> Flag(string name, string help) =>

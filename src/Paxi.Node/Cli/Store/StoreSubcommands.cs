@@ -18,6 +18,8 @@ internal static class StoreSubcommands
         "Exit status: 0 success, 1 failed without effect, 3 unknown outcome (the command may have taken effect, "
         + "or may still do so).";
 
+    private const string TimeToLiveHelp = "make the key expire after this time, such as 20s, using a new lease";
+
     public static IEnumerable<Subcommand> Create(CliContext context) =>
     [
         Get(context), Put(context), Delete(context), Cas(context), Add(context),
@@ -48,7 +50,9 @@ internal static class StoreSubcommands
                 "On a terminal, control characters are escaped (\\x1b). A pipe or file gets the exact bytes and a "
                 + "newline. To omit the newline, use '--file -'.",
                 "With --prefix, each line has a key, a tab and the value, always escaped. "
-                + "All lines are from one revision. Use --json for the exact bytes.",
+                + "Use --json for the exact bytes.",
+                "With a total order, as in paxos, all lines are from one revision. In wpaxos, each key is read at its "
+                + "own instant, so the lines may show part of a transaction. For one instant, use paxi export.",
                 "Exit status: 0 success, 1 failed, 3 timed out.",
             ],
         };
@@ -113,11 +117,14 @@ internal static class StoreSubcommands
         var key = Inputs.Key();
         var value = Inputs.OptionalText("VALUE", "the value as text; - reads it from standard input");
         var file = Inputs.Word("--file", "F", "read the value from this file");
-        var lease = StoreInputs.Lease("attach the key to this lease, so that it expires with the lease");
-        var timeToLive = StoreInputs.TimeToLive("make the key expire after this time, such as 20s, using a new lease");
+        var lease = StoreInputs.Lease(
+            "attach the key to this lease, so that it expires with the lease; in wpaxos, the key must already have it");
+        var timeToLive = StoreInputs.TimeToLive(TimeToLiveHelp);
         var common = new CommonOptions();
-        var subcommand =
-            new Subcommand("put", HelpGroup.Store, "Write a key", "paxi put 42 hello") { Notes = [Outcomes] };
+        var subcommand = new Subcommand("put", HelpGroup.Store, "Write a key", "paxi put 42 hello")
+        {
+            Notes = ["Without --ttl or --lease, the write makes an expiring key permanent.", Outcomes],
+        };
         subcommand.Aliases.Add("set");
         subcommand.Add(key);
         subcommand.Add(Inputs.Escaped());
@@ -149,16 +156,19 @@ internal static class StoreSubcommands
     private static Subcommand Delete(CliContext context)
     {
         var key = Inputs.Key();
-        var prefix =
-            StoreInputs.Flag("--prefix",
-                "delete all keys with the prefix KEY; the delete is atomic for up to 25,000 keys, "
-                + "and runs in batches above that");
+        var prefix = StoreInputs.Flag("--prefix", "delete all keys with the prefix KEY");
         var all = StoreInputs.Flag("--all", "with --prefix: allow an empty KEY (''), which deletes every key");
         var common = new CommonOptions();
         var subcommand = new Subcommand(
             "delete", HelpGroup.Store, "Delete a key, or all keys with a prefix", "paxi delete 42")
         {
-            Notes = [Outcomes],
+            Notes =
+            [
+                "With a total order, as in paxos, --prefix is atomic for up to 25,000 keys, and runs in batches above "
+                + "that. In wpaxos, it is not atomic: it deletes the keys one by one.",
+                "Exit status: 0 success, 1 failed, 3 unknown outcome. A failed delete has no effect, unless --prefix "
+                + "reports that it stopped partway. Then run it again.",
+            ],
         };
         subcommand.Aliases.Add("del");
         subcommand.Add(key);
@@ -199,12 +209,15 @@ internal static class StoreSubcommands
             Description = "write only if the key does not exist: cas KEY NEW --absent",
             Arity = ArgumentArity.Zero,
         };
+        var timeToLive = StoreInputs.TimeToLive(TimeToLiveHelp);
         var common = new CommonOptions();
         var subcommand = new Subcommand(
             "cas", HelpGroup.Store, "Write a key if it has the expected value", "paxi cas 42 hello world")
         {
             Notes =
             [
+                "Without --ttl, the write makes an expiring key permanent, as put does. If nothing is written, the key "
+                + "keeps its time to live.",
                 "Exit status: 0 written, 1 not written because the key has another value or the command failed, "
                 + "3 unknown outcome.",
             ],
@@ -213,7 +226,7 @@ internal static class StoreSubcommands
         subcommand.Add(Inputs.Escaped());
         subcommand.Add(expected);
         subcommand.Add(value);
-        common.AddTo(subcommand, absent);
+        common.AddTo(subcommand, absent, timeToLive);
         subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
@@ -228,16 +241,44 @@ internal static class StoreSubcommands
                 _ => new CompareAndSet(name, Encoding.UTF8.GetBytes(old), Encoding.UTF8.GetBytes(wanted)),
             };
             CheckSize(command.Value.Length, "NEW");
+            if (parsed.GetValue(timeToLive) is { } time)
+            {
+                return await StoreCall.RunAsync(
+                    context, common, parsed, cluster, call => CasExpiringAsync(call, command, time), cancellation);
+            }
+
             var reply = await common.SendAsync(parsed, cluster, command, cancellation);
             if (reply.Outcome == Outcome.Done && !common.IsJson(parsed))
             {
-                context.Out.WriteLine(reply.Swapped ? "ok" : $"not written: the key {Found(reply.Value)}");
+                context.Out.WriteLine(reply.Swapped ? "ok" : NotWritten(reply.Value));
             }
 
             return common.Finish(
                 context, parsed, "cas", name, reply, "previous", reply.Swapped ? ExitStatus.Good : ExitStatus.Failed);
         });
         return subcommand;
+    }
+
+    private static async Task<int> CasExpiringAsync(StoreCall call, CompareAndSet cas, TimeSpan timeToLive)
+    {
+        var condition = cas.Expected is { } expected ? Condition.Holds(cas.Key, expected) : Condition.Absent(cas.Key);
+        var put = new Put(cas.Key, cas.Value) { TimeToLive = timeToLive };
+
+        // The result of a transaction does not name the new lease, so the key is read in both branches.
+        var read = new Scan(KeyRange.Of(cas.Key));
+        var result = await call.DoAsync<ConditionalResult>(
+            new Conditional([condition], [put, read with { KeysOnly = true }], [read]));
+        var entry = ((ScanResult)result.Results[^1]).Entries.SingleOrDefault();
+        var previous = result.Succeeded ? cas.Expected : entry?.Value;
+        var lease = result.Succeeded ? LeaseText.Show(entry!.Lease) : null;
+        call.Done(result.Succeeded ? $"ok, lease {lease}" : NotWritten(previous), json =>
+        {
+            json.WriteKey("key", cas.Key);
+            JsonLine.WriteValue(json, "previous", previous);
+            json.WriteBoolean("swapped", result.Succeeded);
+            json.WriteString("lease", lease);
+        });
+        return result.Succeeded ? ExitStatus.Good : ExitStatus.Failed;
     }
 
     private static Subcommand Add(CliContext context)
@@ -277,8 +318,9 @@ internal static class StoreSubcommands
         });
     }
 
-    private static string Found(ReadOnlyMemory<byte>? value) =>
-        value is { } bytes ? $"holds {ValueText.Show(bytes.Span, 200)}" : "is absent";
+    private static string NotWritten(ReadOnlyMemory<byte>? found) => found is { } bytes
+        ? $"not written: the key holds {ValueText.Show(bytes.Span, 200)}"
+        : "not written: the key is absent";
 
     private static async Task PrintValueAsync(
         CliContext context, ReadOnlyMemory<byte>? value, string? file, bool json, CancellationToken cancellation)
@@ -321,8 +363,9 @@ internal static class StoreSubcommands
                 throw new UsageException("VALUE and --file cannot be used together");
             case ("-", _):
                 return await Files.ReadAsync(
-                    context.Input, "standard input", KeyValueStore.MaxLargeValueBytes, cancellation);
+                    context.InputFor("-"), "standard input", KeyValueStore.MaxLargeValueBytes, cancellation);
             case (null, not null):
+                context.CheckInput(file);
                 return await Files.ReadAsync(file, "--file", KeyValueStore.MaxLargeValueBytes, cancellation);
             default:
                 var bytes = Encoding.UTF8.GetBytes(text!);
