@@ -51,8 +51,8 @@ internal sealed class Forwarder(ReplicaContext context, ServedCommands served, R
 
         Send(passed.To, passed.Batch, new ForwardBatch(passed.Asked, (byte)(passed.Hops + 1), passed.Batch)
         {
-            // Without a placement there are no owner leases, so a forwarded read gets the strongest mode.
-            Mode = context.Epoch.HasPlacement ? passed.Mode : ReadMode.Log,
+            // Without owner leases, a forwarded read gets the strongest mode.
+            Mode = context.AllowsOwnerLeases ? passed.Mode : ReadMode.Log,
         });
         return true;
     }

@@ -288,7 +288,7 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (batch.Mode == ReadMode.Leader && _protocol.Promises.OwnerLeases && !_context.Epoch.HasPlacement)
+        if (batch.Mode == ReadMode.Leader && _protocol.Promises.OwnerLeases && !_context.AllowsOwnerLeases)
         {
             batch = WithoutLease(batch);
         }

@@ -100,13 +100,14 @@ internal sealed record StartPlan(StartDecision Decision, ImmutableArray<ReplicaI
             QuorumSystem quorums;
             try
             {
-                quorums = protocol.CreateQuorums(Voters, settings.Section);
+                quorums = ProtocolQuorums.Create(protocol, Voters, settings.Section);
             }
             catch (QuorumException) when (HasPlacement)
             {
-                quorums = protocol.CreateQuorums(Voters, ConfiguredPlacement.WithoutGrid(settings.Section));
+                quorums = ProtocolQuorums.Create(protocol, Voters, ConfiguredPlacement.WithoutGrid(settings.Section));
             }
 
+            ProtocolQuorums.RequireSafe(protocol, quorums);
             ProtocolCheck.Run(protocol, voter, quorums, settings.Section, machine);
             return quorums;
         });

@@ -61,7 +61,7 @@ internal sealed class AdminRequests(
             case EnableWriteLimits:
                 roles?.FindRole(KernelRoles.Gateway)?.Forward(message);
                 break;
-            case RaiseFloors when !protocol.Promises.PlacementRules:
+            case RaiseFloors when !protocol.Promises.ErasesKeys:
                 actor.Sender.Tell(ChangeEnded.Refused(epoch, $"{protocol.Name} has no floors; they need wpaxos"));
                 break;
             case RaiseFloors:

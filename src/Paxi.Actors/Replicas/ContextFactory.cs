@@ -99,6 +99,7 @@ internal sealed class ContextFactory(
         {
             Self = start.Self,
             Epoch = epoch,
+            Promises = start.Protocol.Promises,
             Quorums = epoch is { IsJoint: false, Lineup: null, Placement: null }
                 && epoch.Voters.SequenceEqual(start.Quorums.Members)
                 ? start.Quorums

@@ -95,7 +95,7 @@ internal sealed record ReplicaStart
     /// build, and each heartbeat needs them during a membership change.
     /// </summary>
     public Func<ImmutableArray<ReplicaId>, QuorumSystem> Rules =>
-        field ??= Cached(voters => Protocol.CreateQuorums(voters, Settings));
+        field ??= Cached(voters => ProtocolQuorums.Create(Protocol, voters, Settings));
 
     /// <summary>The storage of the journal. The caller disposes of it after the replica has stopped.</summary>
     public required IJournalStore Store { get; init; }

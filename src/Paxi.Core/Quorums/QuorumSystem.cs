@@ -9,6 +9,9 @@ namespace Paxi.Actors.Quorums;
 /// </summary>
 public abstract class QuorumSystem
 {
+    /// <summary>The most members for which <see cref="FindDisjoint"/> tries every set.</summary>
+    internal const int MaxSearchedMembers = 16;
+
     /// <exception cref="ArgumentException">There are no members, more than 64, or one is named twice.</exception>
     protected QuorumSystem(IEnumerable<ReplicaId> members)
     {
@@ -71,6 +74,14 @@ public abstract class QuorumSystem
     /// </exception>
     public static QuorumSystem Of(IEnumerable<ReplicaId> members, QuorumRule phase1, QuorumRule phase2) =>
         new RuleQuorumSystem(members, phase1, phase2);
+
+    /// <summary>
+    /// Like <see cref="Of"/>, but the quorums need not intersect, so acknowledged writes can be lost. It is for
+    /// experiments in the simulator. A real replica refuses to start with it.
+    /// </summary>
+    /// <exception cref="ArgumentException">A number is out of range.</exception>
+    public static QuorumSystem Unsafe(IEnumerable<ReplicaId> members, QuorumRule phase1, QuorumRule phase2) =>
+        new RuleQuorumSystem(members, phase1, phase2, isUnsafe: true);
 
     /// <summary>A majority in both phases (Lamport: Paxos).</summary>
     public static QuorumSystem Majority(IEnumerable<ReplicaId> members) =>
@@ -135,6 +146,28 @@ public abstract class QuorumSystem
     /// <summary>The members among these replicas.</summary>
     internal VoteSet SetOf(IEnumerable<ReplicaId> replicas) =>
         Members.Intersect(replicas).Aggregate(VoteSet.Empty, (set, member) => set.With(IndexOf(member)));
+
+    /// <summary>Whether both systems are known to apply the same rules.</summary>
+    internal virtual bool HasRulesOf(QuorumSystem other) => false;
+
+    /// <summary>
+    /// Describes a phase-1 and a phase-2 quorum without a common member. It returns null if there are none, and for a
+    /// derived class with more than <see cref="MaxSearchedMembers"/> members.
+    /// </summary>
+    internal virtual string? FindDisjoint()
+    {
+        for (var bits = 0UL; Members.Length <= MaxSearchedMembers && bits <= Everyone.Bits; bits++)
+        {
+            var first = new VoteSet(bits);
+            var second = Everyone.Except(first);
+            if (IsPhase1Quorum(first) && IsPhase2Quorum(second))
+            {
+                return $"the quorums ({Name}) do not intersect: {Show(first)} and {Show(second)}";
+            }
+        }
+
+        return null;
+    }
 
     private VoteSet Everyone => VoteSet.All(Members.Length);
 }

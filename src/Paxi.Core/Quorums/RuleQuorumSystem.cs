@@ -10,17 +10,25 @@ internal sealed class RuleQuorumSystem : QuorumSystem
     private readonly Threshold _phase2;
     private readonly VoteSet[] _smallestPhase1;
     private readonly VoteSet[] _smallestPhase2;
+    private readonly string? _disjoint;
 
-    public RuleQuorumSystem(IEnumerable<ReplicaId> members, QuorumRule phase1, QuorumRule phase2) : base(members)
+    public RuleQuorumSystem(IEnumerable<ReplicaId> members, QuorumRule phase1, QuorumRule phase2, bool isUnsafe = false)
+        : base(members)
     {
+        IsUnsafe = isUnsafe;
         _grid = new MemberGrid(Members);
         _phase1 = phase1.Bind(_grid);
         _phase2 = phase2.Bind(_grid);
         if (QuorumIntersection.FindDisjoint(_grid, _phase1, _phase2) is var (first, second))
         {
             var advice = _phase1.CountsZones || _phase2.CountsZones ? "" : $"; q1 + q2 must exceed {Members.Length}";
-            throw new QuorumException($"{phase1} and {phase2} of {Members.Length} replicas do not intersect: " +
-                $"{_grid.Show(first)} and {_grid.Show(second)}{advice}");
+            _disjoint = $"{phase1} and {phase2} of {Members.Length} replicas do not intersect: " +
+                $"{_grid.Show(first)} and {_grid.Show(second)}{advice}";
+        }
+
+        if (_disjoint is not null && !isUnsafe)
+        {
+            throw new QuorumException(_disjoint);
         }
 
         Name = $"phase 1: {phase1}; phase 2: {phase2}";
@@ -30,6 +38,9 @@ internal sealed class RuleQuorumSystem : QuorumSystem
 
     public override string Name { get; }
 
+    /// <summary>Whether it comes from <see cref="QuorumSystem.Unsafe"/>.</summary>
+    public bool IsUnsafe { get; }
+
     public override bool IsPhase1Quorum(VoteSet votes) => _phase1.IsMet(_grid, votes.Bits);
 
     public override bool IsPhase2Quorum(VoteSet votes) => _phase2.IsMet(_grid, votes.Bits);
@@ -37,6 +48,10 @@ internal sealed class RuleQuorumSystem : QuorumSystem
     public override VoteSet SmallestPhase1(int self) => _smallestPhase1[self];
 
     public override VoteSet SmallestPhase2(int self) => _smallestPhase2[self];
+
+    internal override bool HasRulesOf(QuorumSystem other) => other is RuleQuorumSystem && Name == other.Name;
+
+    internal override string? FindDisjoint() => _disjoint;
 
     private VoteSet[] Smallest(Threshold rule)
     {

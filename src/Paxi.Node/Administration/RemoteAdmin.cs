@@ -32,10 +32,15 @@ internal sealed class RemoteAdmin(AdminConnection connection, TimeSpan timeout, 
 
     public Task<PlacementAnswer> ReadEpochAsync() => AskAsync<PlacementAnswer>(AdminOperation.ReadEpoch);
 
-    public async Task<FloorsStatus> ReadFloorsAsync() =>
-        KnownProtocols.Named(Settings.Algorithm) is { Promises.PlacementRules: true }
-            ? FloorsStatus.Of(Info.From, await ReadEpochAsync(), Settings.Section)
+    /// <summary>For a custom protocol that is not loaded here, the epoch shows whether it has floors.</summary>
+    public async Task<FloorsStatus> ReadFloorsAsync()
+    {
+        var promises = KnownProtocols.Named(Settings.Algorithm)?.Promises;
+        var answer = promises is { ErasesKeys: false } ? null : await ReadEpochAsync();
+        return answer is not null && (promises is not null || RaiseFloors.IsPossibleIn(answer.Epoch))
+            ? FloorsStatus.Of(Info.From, answer, Settings.Section, promises is { PlacementRules: true })
             : throw AdminException.Reported(AdminOutcome.Refused, $"{Settings.Algorithm} stores no floors");
+    }
 
     public async Task<PlacementStatus> ReadPlacementAsync() =>
         PlacementStatus.Of(await ReadPlacedEpochAsync(), Settings.Section);

@@ -16,7 +16,7 @@ namespace Paxi.Node.UnversionedApi;
 /// <summary>A replica's floors (see ClockFloor.cs) and placement, which a backup saves and a restore checks.</summary>
 /// <param name="Configured">The replica's <c>store.revision-floor</c>.</param>
 /// <param name="CanRaise">Whether this replica is a voter of an epoch that can store floors.</param>
-/// <param name="Placement">Null with <c>grid.rows = on</c>.</param>
+/// <param name="Placement">Null with <c>grid.rows = on</c>, and with other quorums than the grid.</param>
 internal sealed record FloorsStatus(
     long Epoch, long Revision, long Fence, long Configured, bool CanRaise, PlacementDocument? Placement)
 {
@@ -27,11 +27,13 @@ internal sealed record FloorsStatus(
     public IReadOnlyList<string> Voters { get; init; } = [];
 
     /// <param name="settings">The section <c>paxi</c>.</param>
-    public static FloorsStatus Of(ReplicaId self, PlacementAnswer answer, Config settings)
+    /// <param name="hasGrid">Whether the settings describe the quorums of an epoch without a placement.</param>
+    public static FloorsStatus Of(ReplicaId self, PlacementAnswer answer, Config settings, bool hasGrid)
     {
         var epoch = answer.Epoch;
+        var hasFlexibleGrid = hasGrid && !settings.GetBoolean("grid.rows");
         var placement = PlacementDocument.InForce(epoch)
-            ?? (settings.GetBoolean("grid.rows") ? null : PlacementDocument.Of(PlacementSettings.Grid(settings), []));
+            ?? (hasFlexibleGrid ? PlacementDocument.Of(PlacementSettings.Grid(settings), []) : null);
         return new FloorsStatus(
             epoch.Number, epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor,
             settings.GetLong(StoreBodies.RevisionFloorSetting),
@@ -90,7 +92,8 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
     /// <param name="wanted">Null to show the floors.</param>
     private async Task<AdminResponse> ServeAsync(ReplicaAdmin admin, string? wanted)
     {
-        if (!KnownProtocols.Find(access.Algorithm).Promises.PlacementRules)
+        var promises = KnownProtocols.Find(access.Algorithm).Promises;
+        if (!promises.ErasesKeys)
         {
             return AdminResponse.Conflict(
                 $"the cluster runs {access.Algorithm}, which stores no floors; they need algorithm = wpaxos");
@@ -98,7 +101,7 @@ internal sealed class FloorsEndpoint(ReplicaAccess access, Config settings)
 
         if (wanted is null)
         {
-            var status = FloorsStatus.Of(access.Self, await admin.ReadEpochAsync(), settings);
+            var status = FloorsStatus.Of(access.Self, await admin.ReadEpochAsync(), settings, promises.PlacementRules);
             return AdminResponse.Json(JsonSerializer.Serialize(status, PlacementDocument.Json));
         }
 

@@ -78,7 +78,12 @@ internal sealed record PlacementStatus(
     /// <summary>Why the cluster can have no placement rules; null if it can.</summary>
     public static string? FindUnsupported(string algorithm, Config settings)
     {
-        if (KnownProtocols.Named(algorithm) is not { Promises.PlacementRules: true })
+        if (KnownProtocols.Named(algorithm) is not { } protocol)
+        {
+            return $"the cluster runs the custom protocol {algorithm}, whose placement this command cannot manage";
+        }
+
+        if (!protocol.Promises.PlacementRules)
         {
             return $"the cluster runs {algorithm}, which has no placement rules; they need algorithm = wpaxos";
         }

@@ -14,7 +14,9 @@ namespace Paxi.Protocols.Paxos;
 /// <summary>Multi-Paxos with flexible quorums. PaxosMessages.cs describes the protocol.</summary>
 internal sealed class PaxosProtocol : IProtocol
 {
-    public string Name => "paxos";
+    public string Name { get; init; } = "paxos";
+
+    public Func<ImmutableArray<ReplicaId>, Config, QuorumSystem> Quorums { get; init; } = ConfiguredQuorums;
 
     public ProtocolPromises Promises { get; } =
         new(Linearizable: true, [ReadMode.Log, ReadMode.Leader, ReadMode.Quorum, ReadMode.Any], Transactions: true)
@@ -49,7 +51,15 @@ internal sealed class PaxosProtocol : IProtocol
 
     public string KeysRole => PaxosRoles.Learner;
 
-    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings)
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => Quorums(members, settings);
+
+    public void RegisterMessages(WireRegistry registry) => PaxosWire.Register(registry);
+
+    public void Replay(JournalReplay replay) => LogReplay.Run(replay, PaxosRoles.Log);
+
+    public void Validate(ReplicaContext context) => _ = PaxosOptions.Create(context.Settings);
+
+    private static QuorumSystem ConfiguredQuorums(ImmutableArray<ReplicaId> members, Config settings)
     {
         var majority = (members.Length / 2) + 1;
         return QuorumSystem.Flexible(
@@ -57,12 +67,6 @@ internal sealed class PaxosProtocol : IProtocol
             ReadQuorumSize(settings, "q1", majority, members.Length),
             ReadQuorumSize(settings, "q2", majority, members.Length));
     }
-
-    public void RegisterMessages(WireRegistry registry) => PaxosWire.Register(registry);
-
-    public void Replay(JournalReplay replay) => LogReplay.Run(replay, PaxosRoles.Log);
-
-    public void Validate(ReplicaContext context) => _ = PaxosOptions.Create(context.Settings);
 
     private static int ReadQuorumSize(Config settings, string name, int majority, int members)
     {

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
@@ -25,15 +26,15 @@ internal sealed class WPaxosProtocol : IProtocol
             PaxosVotes = true,
             StoresEveryKey = true,
             LimitsVersions = true,
+            RecordsTransactions = true,
         };
 
-    private readonly Func<ImmutableArray<ReplicaId>, WPaxosOptions, QuorumSystem> _quorums;
-    private readonly bool _hasFixedOwners;
+    private readonly Func<ImmutableArray<ReplicaId>, Config, QuorumSystem> _quorums;
 
     private WPaxosProtocol(
-        string name, bool hasFixedOwners, Func<ImmutableArray<ReplicaId>, WPaxosOptions, QuorumSystem> quorums)
+        string name, ProtocolPromises promises, Func<ImmutableArray<ReplicaId>, Config, QuorumSystem> quorums)
     {
-        (Name, _hasFixedOwners, _quorums) = (name, hasFixedOwners, quorums);
+        (Name, Promises, _quorums) = (name, promises, quorums);
         Roles =
         [
             Role(WPaxosRoles.Owners,
@@ -45,7 +46,7 @@ internal sealed class WPaxosProtocol : IProtocol
             Role(WPaxosRoles.Peers, static (context, options) => Props.Create(() => new PeersActor(context, options))),
             Role(WPaxosRoles.Sync, static (context, options) => Props.Create(() => new SyncActor(context, options))),
         ];
-        if (Sweeps)
+        if (Promises.ErasesKeys)
         {
             Roles =
             [
@@ -57,29 +58,21 @@ internal sealed class WPaxosProtocol : IProtocol
     }
 
     /// <summary>WPaxos: quorums are a flexible grid of zones, and a steal policy moves the objects.</summary>
-    public static WPaxosProtocol WPaxos { get; } = new("wpaxos", hasFixedOwners: false, Grid)
-    {
-        Promises = s_promises with
-        {
-            ReadModes = [ReadMode.Log, ReadMode.Leader, ReadMode.Any],
-            PlacementRules = true,
-            HasLevels = true,
-            OwnerLeases = true,
-        },
-    };
+    public static WPaxosProtocol WPaxos { get; } = Create("wpaxos", quorums: null, stealPolicy: null);
 
     /// <summary>
     /// M2Paxos (Peluso et al., DSN 2016): quorums are majorities, and a steal policy moves the objects.
     /// </summary>
     public static WPaxosProtocol M2Paxos { get; } =
-        new("m2paxos", hasFixedOwners: false, static (members, _) => QuorumSystem.Majority(members));
+        new("m2paxos", s_promises, static (members, _) => QuorumSystem.Majority(members));
 
     /// <summary>KPaxos: quorums are majorities, and the setting <c>partition</c> fixes the owners.</summary>
-    public static WPaxosProtocol KPaxos { get; } = new("kpaxos", hasFixedOwners: true, PartitionedMajority);
+    public static WPaxosProtocol KPaxos { get; } =
+        new("kpaxos", s_promises, PartitionedMajority) { HasFixedOwners = true };
 
     public string Name { get; }
 
-    public ProtocolPromises Promises { get; private init; } = s_promises;
+    public ProtocolPromises Promises { get; }
 
     public IReadOnlyList<RoleDefinition> Roles { get; }
 
@@ -97,15 +90,42 @@ internal sealed class WPaxosProtocol : IProtocol
 
     public string CheckpointRole => WPaxosRoles.Learner;
 
-    private bool Sweeps => Name == "wpaxos";
+    private bool HasFixedOwners { get; init; }
 
-    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
-        _quorums(members, WPaxosOptions.Create(settings));
+    private Func<Config, IStealPolicy>? StealPolicy { get; init; }
+
+    /// <summary>
+    /// Creates WPaxos or a variant of it. Only placement rules need the grid. Leases, sweeps, transactions and
+    /// membership changes rely only on the intersection of the two phases.
+    /// </summary>
+    /// <param name="quorums">Null for the grid of the settings and the placement rules.</param>
+    /// <param name="stealPolicy">Null for the policy of the settings.</param>
+    public static WPaxosProtocol Create(
+        string name, Func<ImmutableArray<ReplicaId>, Config, QuorumSystem>? quorums,
+        Func<Config, IStealPolicy>? stealPolicy)
+    {
+        var promises = s_promises with
+        {
+            ReadModes = [ReadMode.Log, ReadMode.Leader, ReadMode.Any],
+            PlacementRules = quorums is null,
+            ErasesKeys = true,
+            HasLevels = true,
+            OwnerLeases = true,
+        };
+        return new(name, promises, quorums ?? Grid) { StealPolicy = stealPolicy };
+    }
+
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings)
+    {
+        // Invalid settings are reported with their keys, before the quorums use them.
+        _ = WPaxosOptions.Create(settings);
+        return _quorums(members, settings);
+    }
 
     public void RegisterMessages(WireRegistry registry)
     {
         WPaxosWire.Register(registry);
-        if (Sweeps)
+        if (Promises.ErasesKeys)
         {
             WPaxosWire.RegisterSweep(registry);
         }
@@ -126,6 +146,7 @@ internal sealed class WPaxosProtocol : IProtocol
     {
         var options = WPaxosOptions.Create(context.Settings);
         _ = StealPolicies.Find(options.Policy, options.Threshold);
+        _ = StealPolicy?.Invoke(context.Settings);
         _ = Map(context, options);
         ProtocolCheck.RequireObjects(this, context);
     }
@@ -140,23 +161,29 @@ internal sealed class WPaxosProtocol : IProtocol
     /// <summary>The objects of a custom state machine are never erased.</summary>
     private WPaxosOptions OptionsOf(ReplicaContext context)
     {
-        var options = WPaxosOptions.Create(context.Settings) with { HasLevels = Promises.HasLevels };
-        return Sweeps && context.HasKeyValueStore ? options : options with { Reclaims = false };
+        // A protocol that wraps this one may promise less, and the rest of the replica follows its promises.
+        var promises = context.Promises ?? Promises;
+        var options = WPaxosOptions.Create(context.Settings) with
+        {
+            HasLevels = promises.HasLevels,
+            HasOwnQuorums = !promises.PlacementRules,
+            OwnPolicy = StealPolicy is { } create ? () => create(context.Settings) : null,
+        };
+        return promises.ErasesKeys && context.HasKeyValueStore ? options : options with { Reclaims = false };
     }
 
     private PartitionMap? Map(ReplicaContext context, WPaxosOptions options) =>
-        _hasFixedOwners ? new PartitionMap(context.Members, options.Partition) : null;
+        HasFixedOwners ? new PartitionMap(context.Members, options.Partition) : null;
 
     /// <exception cref="ArgumentException">
     /// The ranges name a zone without members. A membership change that would cause this is refused.
     /// </exception>
-    private static QuorumSystem PartitionedMajority(ImmutableArray<ReplicaId> members, WPaxosOptions options)
+    private static QuorumSystem PartitionedMajority(ImmutableArray<ReplicaId> members, Config settings)
     {
-        _ = new PartitionMap([.. members.Order()], options.Partition);
+        _ = new PartitionMap([.. members.Order()], WPaxosOptions.Create(settings).Partition);
         return QuorumSystem.Majority(members);
     }
 
-    private static QuorumSystem Grid(ImmutableArray<ReplicaId> members, WPaxosOptions options) =>
-        options.HasRows ? QuorumSystem.Grid(members)
-        : QuorumSystem.FlexibleGrid(members, options.ZoneFaults, options.NodeFaults < 0 ? null : options.NodeFaults);
+    private static QuorumSystem Grid(ImmutableArray<ReplicaId> members, Config settings) =>
+        PlacementSettings.GridQuorums(members, settings);
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Configuration;
 
@@ -33,6 +34,12 @@ internal static class PlacementSettings
 
     /// <summary>The quorums of an epoch without a placement. The rules in the settings do not apply to it.</summary>
     public static Placement Grid(Config paxi) => new(ZoneFaultsWithoutPlacement(paxi), NodeFaults(paxi), []);
+
+    /// <summary>The quorums that the settings under <c>grid</c> give these voters.</summary>
+    /// <exception cref="ArgumentException">The voters cannot satisfy the settings.</exception>
+    public static QuorumSystem GridQuorums(IEnumerable<ReplicaId> voters, Config paxi) => paxi.GetBoolean("grid.rows")
+        ? QuorumSystem.Grid(voters)
+        : QuorumSystem.FlexibleGrid(voters, ZoneFaultsWithoutPlacement(paxi), NodeFaults(paxi));
 
     /// <exception cref="ArgumentException">A rule is invalid. The message is one line for the user.</exception>
     public static Placement Read(Config paxi)

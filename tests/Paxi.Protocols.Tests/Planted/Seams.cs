@@ -176,4 +176,6 @@ internal sealed class UncheckedQuorums(QuorumSystem right, Func<VoteSet, bool>? 
     public override VoteSet SmallestPhase1(int self) => right.SmallestPhase1(self);
 
     public override VoteSet SmallestPhase2(int self) => right.SmallestPhase2(self);
+
+    internal override bool HasRulesOf(QuorumSystem other) => right.HasRulesOf(other);
 }

@@ -48,8 +48,17 @@ public sealed record ProtocolPromises(
 
     /// <summary>
     /// Whether each key is decided by the quorums of its placement rule (<see cref="ReplicaContext.KeyQuorums"/>).
+    /// A rule replaces <see cref="IProtocol.CreateQuorums"/> with a grid, so that method must return the grid too.
     /// </summary>
     internal bool PlacementRules { get; init; }
+
+    /// <summary>
+    /// Whether sweeps erase dead keys. The epochs then store floors for revisions and fencing tokens.
+    /// </summary>
+    internal bool ErasesKeys { get; init; }
+
+    /// <summary>Whether the replicas can record transactions during a backup, so that it splits none.</summary>
+    internal bool RecordsTransactions { get; init; }
 
     /// <summary>
     /// Whether its epochs have a feature level, which <c>paxi upgrade finish</c> raises. Counters need one.
@@ -57,8 +66,8 @@ public sealed record ProtocolPromises(
     public bool HasLevels { get; init; }
 
     /// <summary>
-    /// Whether the owner of an object answers <see cref="ReadMode.Leader"/> under a lease, in epochs that have a
-    /// placement. The gateway then passes such reads to the proposer instead of the reader.
+    /// Whether the owner of an object answers <see cref="ReadMode.Leader"/> under a lease, where
+    /// <see cref="ReplicaContext.AllowsOwnerLeases"/>. The gateway then passes such reads to the proposer.
     /// </summary>
     internal bool OwnerLeases { get; init; }
 

@@ -43,6 +43,15 @@ public sealed record ReplicaContext
     /// <summary>The current epoch when the roles start. Changes arrive as <see cref="EpochChanged"/>.</summary>
     public Epoch Epoch { get; init; } = new(1, [new ReplicaId(1, 1)]);
 
+    /// <summary>The promises of the replica's protocol; null in a context that no replica has created.</summary>
+    internal ProtocolPromises? Promises { get; init; }
+
+    /// <summary>
+    /// Whether all replicas of the epoch honor owner leases. With placement rules, only a placement proves that no
+    /// replica runs a release without leases.
+    /// </summary>
+    internal bool AllowsOwnerLeases => Epoch.HasPlacement || Promises is { OwnerLeases: true, PlacementRules: false };
+
     /// <summary>True if the roles start because of an epoch change; false after a process start or a crash.</summary>
     public bool IsNextEpoch { get; init; }
 

@@ -23,7 +23,7 @@ public sealed partial class WireRegistry
         QuotaNote.Register(registry);
         RangeWire.Register(registry);
         LockUsageNote.Register(registry);
-        if (protocol.Promises.PlacementRules)
+        if (protocol.Promises.ErasesKeys)
         {
             PlacementSupported.Register(registry, RangeWire.FreeTag(registry));
             HistoryRequest.Register(registry, RangeWire.FreeTag(registry));
@@ -34,7 +34,7 @@ public sealed partial class WireRegistry
         DiskNote.Register(registry);
 
         // Free tags are assigned in order, and the messages above must keep theirs.
-        if (protocol.Promises is { HasLevels: true, PlacementRules: false })
+        if (protocol.Promises is { HasLevels: true, ErasesKeys: false })
         {
             LevelSupported.Register(registry, RangeWire.FreeTag(registry));
         }

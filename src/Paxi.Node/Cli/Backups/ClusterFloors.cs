@@ -68,7 +68,7 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
     public static BackupOrigin? OriginOf(JournalReplay replay)
     {
         if (replay.Epoch is not { } epoch
-            || KnownProtocols.Named(replay.Identity.Algorithm) is not { Promises.PlacementRules: true })
+            || KnownProtocols.Named(replay.Identity.Algorithm) is not { Promises.ErasesKeys: true })
         {
             return null;
         }

@@ -5,7 +5,6 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.Common;
-using Paxi.Protocols.WPaxos;
 
 namespace Paxi.Node.Cli;
 
@@ -23,10 +22,13 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
     public bool HasTotalOrder => settings is null;
 
     /// <summary>Whether the protocol has <see cref="ClusterFloors"/>.</summary>
-    public bool HasFloors => _protocol is { Promises.PlacementRules: true };
+    public bool HasFloors => _protocol is { Promises.ErasesKeys: true };
 
     /// <summary>Whether the replicas can record transactions during a backup, so that it splits none.</summary>
-    public bool RecordsTransactions => _protocol is WPaxosProtocol;
+    public bool RecordsTransactions => _protocol is { Promises.RecordsTransactions: true };
+
+    /// <summary>Whether the cluster runs a custom protocol that this program has not loaded.</summary>
+    public bool IsUnknown => settings is not null && _protocol is null;
 
     /// <summary>Keys may still have revisions, if those were enabled before this was set.</summary>
     public bool AreRevisionsOff => settings?.Section.GetString("store.revisions") == "off";

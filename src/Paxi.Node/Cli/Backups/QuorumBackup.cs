@@ -97,7 +97,12 @@ internal sealed class QuorumBackup(
         var requiresInstant = Consistency == BackupConsistency.Instant;
         var problem = requiresInstant ? "the keys cannot be saved at one instant" : "transactions cannot be kept whole";
         const string PerKeyAdvice = "--consistency per-key accepts a file that may have part of a transaction";
-        if (!_protocol.RecordsTransactions)
+
+        // Among the custom protocols, only the variants of wpaxos have floors, and they all record transactions.
+        var isRecorded = _protocol.IsUnknown
+            ? (await ClusterFloors.ReadAnyAsync(cluster, cancellation)).Newest is not null
+            : _protocol.RecordsTransactions;
+        if (!isRecorded)
         {
             throw new InconsistentException($"{problem}: the store has no revisions; {PerKeyAdvice}");
         }

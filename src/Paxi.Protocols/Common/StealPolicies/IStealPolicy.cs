@@ -4,11 +4,11 @@ namespace Paxi.Protocols.Common;
 
 /// <summary>
 /// Decides when the owner of an object should hand it over to the zone that its requests come from. There is one
-/// instance for each object and ownership, which is discarded after <c>paxi.owners.idle</c> without a request from
-/// another replica. A new policy needs a class and a line in <see cref="StealPolicies"/>. Policies run in simulations,
-/// so they must not use their own clock or randomness.
+/// instance for each object and ownership. It is created at the first request from another zone, and discarded after
+/// <c>paxi.owners.idle</c> without a request from another replica. Policies run in simulations, so they must not use
+/// their own clock or randomness.
 /// </summary>
-internal interface IStealPolicy
+public interface IStealPolicy
 {
     /// <summary>Records a request for the object.</summary>
     /// <param name="asked">The replica that the client asked.</param>

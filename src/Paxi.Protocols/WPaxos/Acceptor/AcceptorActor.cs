@@ -50,7 +50,7 @@ internal sealed class AcceptorActor : RoleActor
         _announcements = new AnnouncementCheck(context);
         _undecided = new UndecidedVotes(context, options, _table, this, clock);
         _reader = new TableReader(context, _table);
-        _leases = options.HasLeasesIn(context.Epoch) ? new GrantedLeases(context, options.LeaseDuration, Now) : null;
+        _leases = options.HasLeasesIn(context) ? new GrantedLeases(context, options.LeaseDuration, Now) : null;
         _leases = RetainedTables.QuorumsRemain(context) ? retained?.Leases ?? _leases : _leases;
         _sweep = new AcceptorSweep(context, _table, _leases);
         var votes = new VoteLog(context, options, _table, this);

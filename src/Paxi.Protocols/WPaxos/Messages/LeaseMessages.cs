@@ -41,7 +41,7 @@ namespace Paxi.Protocols.WPaxos;
 // a leaving replica uses no lease, and a replica catches up for at least D before it gets a vote.
 //
 // Leases exist only in epochs with a placement. Other epochs may have replicas of the previous release (da70e9b6),
-// which neither grants nor honors leases.
+// which neither grants nor honors leases. A variant with its own quorums has no placement, and always has leases.
 
 /// <summary>Router → acceptor: extend my lease, and report the objects that I have lost.</summary>
 /// <param name="Start">As in <see cref="Accepts"/>.</param>

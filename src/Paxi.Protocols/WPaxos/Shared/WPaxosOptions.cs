@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Replicas;
 using Paxi.Protocols.Common;
 using static Paxi.Actors.Configuration.OptionReader;
 
@@ -56,6 +57,12 @@ internal sealed record WPaxosOptions : ProtocolOptions
 
     /// <summary>Whether <see cref="Epoch.Level"/> limits the formats. Otherwise the newest are always used.</summary>
     internal bool HasLevels { get; init; }
+
+    /// <summary>Whether an epoch must never get a placement, because that would replace the quorums.</summary>
+    internal bool HasOwnQuorums { get; init; }
+
+    /// <summary>A variant's steal policy, which replaces <see cref="Policy"/>; null if it has none.</summary>
+    internal Func<IStealPolicy>? OwnPolicy { get; init; }
 
     /// <summary>Whether the replica takes part in sweeps of deleted keys.</summary>
     internal bool Reclaims { get; init; }
@@ -113,6 +120,5 @@ internal sealed record WPaxosOptions : ProtocolOptions
     /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     public static WPaxosOptions Create(Config paxi) => new(paxi);
 
-    /// <summary>Leases need a placement (LeaseMessages.cs).</summary>
-    internal bool HasLeasesIn(Epoch epoch) => epoch.HasPlacement && LeaseDuration > TimeSpan.Zero;
+    internal bool HasLeasesIn(ReplicaContext context) => context.AllowsOwnerLeases && LeaseDuration > TimeSpan.Zero;
 }

@@ -39,7 +39,7 @@ internal sealed class SweepConditions(
                 return "store.reclaim = on";
             }
 
-            if (options.HasRows && !context.Epoch.HasPlacement)
+            if (options is { HasRows: true, HasOwnQuorums: false } && !context.Epoch.HasPlacement)
             {
                 return "a restore into a cluster with grid.rows = off";
             }

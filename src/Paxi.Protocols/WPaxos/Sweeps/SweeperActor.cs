@@ -358,9 +358,11 @@ internal sealed class SweeperActor : RoleActor
         _context.Observer.Sweeps(_context.Self, voter.Next.SweptEpoch, keys);
 
         // At level 0, an epoch stores a generation only with a placement. The default placement has the configured
-        // quorums.
-        RequestNextEpoch(voter, voter.Next, _context.Epoch.Placement
-            ?? new Placement(_options.ZoneFaults, _options.NodeFaults < 0 ? null : _options.NodeFaults, []));
+        // quorums, unless a variant has its own. Such a variant sweeps only at a higher level (SweepConditions.cs).
+        var grid = _options.HasOwnQuorums
+            ? null
+            : new Placement(_options.ZoneFaults, _options.NodeFaults < 0 ? null : _options.NodeFaults, []);
+        RequestNextEpoch(voter, voter.Next, _context.Epoch.Placement ?? grid);
     }
 
     private void RequestNextEpoch(SweepVoter voter, KeyGeneration generation, Placement? placement)

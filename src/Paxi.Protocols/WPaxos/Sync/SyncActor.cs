@@ -267,7 +267,7 @@ internal sealed class SyncActor : RoleActor
         if (!_isSynced && _survivors is null && Awaited.All(IsCopied))
         {
             // A removed process with this ID may still read under its lease. See "Epochs" in LeaseMessages.cs.
-            var mayReplaceHolder = IsNeeded && !_context.Epoch.IsJoint && _options.HasLeasesIn(_context.Epoch);
+            var mayReplaceHolder = IsNeeded && !_context.Epoch.IsJoint && _options.HasLeasesIn(_context);
             ReportSyncedAfter(mayReplaceHolder ? _options.LeaseDuration : TimeSpan.Zero);
         }
     }

@@ -64,7 +64,7 @@ public sealed class SimulatedCluster : IDisposable
         Replicas = [.. Ids(sizes)];
         Spares =
             [.. Ids(sizes.Concat(Enumerable.Repeat(sizes.LastOrDefault(), _options.SpareZones))).Skip(Replicas.Length)];
-        Quorums = protocol.CreateQuorums(Replicas, Settings);
+        Quorums = ProtocolQuorums.Create(protocol, Replicas, Settings);
         ReplicaStart.ConfiguredEpoch(protocol, Replicas, Settings).Placement?.Check(Replicas);
         Epochs = new EpochBook(Quorums, protocol.LeavesOutAfter(Settings) is not null)
         {

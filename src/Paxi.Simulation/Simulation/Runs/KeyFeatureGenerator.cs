@@ -20,7 +20,7 @@ internal sealed class KeyFeatureGenerator(SeededRandom random, RunOptions option
     public FaultPlan Extend(FaultPlan plan, ImmutableArray<int> sizes)
     {
         if (options is not { Faults.IsSwarm: true, StateMachine: null }
-            || protocol is not { Promises.PlacementRules: true, ChangesMembers: true })
+            || protocol is not { Promises.ErasesKeys: true, ChangesMembers: true })
         {
             return plan;
         }
@@ -34,7 +34,7 @@ internal sealed class KeyFeatureGenerator(SeededRandom random, RunOptions option
         var usesLocks = (random.Next(OneRunIn) == 0 && isSuitable) || options.Workload == WorkloadKind.Locks;
         var zone = random.Next(sizes.Length);
         var mayLose = usesLocks && plan.Lasting is null && 2 * sizes[zone] < sizes.Sum()
-            && !settings.GetBoolean("grid.rows");
+            && protocol.Promises.PlacementRules && !settings.GetBoolean("grid.rows");
         return (mayLose && plan.Conditions.IsFar ? FaultPlanGenerator.WithTimeForAChange(plan) : plan) with
         {
             UsesLocks = usesLocks,

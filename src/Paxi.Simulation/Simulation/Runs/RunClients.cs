@@ -111,7 +111,7 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
     }
 
     private bool HasCompetingWriters(SeededRandom random) =>
-        run.Cluster.Protocol.Promises.PlacementRules && run.AcceptsTransactions
+        run.Cluster.Protocol.Promises.ErasesKeys && run.AcceptsTransactions
         && run.Options is { Workload: WorkloadKind.Keys, StateMachine: null }
         && (run.Plan.Focus == RunFocus.Transactions || (RunPlanner.Sweeps(run.Plan) && random.Next(3) == 0));
 

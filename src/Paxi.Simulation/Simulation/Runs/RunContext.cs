@@ -42,9 +42,9 @@ internal sealed class RunContext(
 
     public SimulatedWorld World => Cluster.World;
 
-    /// <summary>The feature level at the start. Without placement rules, a protocol has no lower levels.</summary>
+    /// <summary>The feature level at the start. Only a protocol that erases keys uses lower levels.</summary>
     public int FirstLevel { get; } =
-        cluster.Protocol.Promises.PlacementRules ? cluster.SupportedLevel : Epoch.HighestLevel;
+        cluster.Protocol.Promises.ErasesKeys ? cluster.SupportedLevel : Epoch.HighestLevel;
 
     /// <summary>Whether the cluster accepts transactions over several keys throughout the run.</summary>
     public bool AcceptsTransactions => Cluster.Protocol.Promises.Transactions && FirstLevel >= TransactionLevel;

@@ -95,7 +95,7 @@ internal static class RunPlanner
 
     /// <summary>Makes some runs erase deleted keys and released locks as soon as there are any.</summary>
     private static FaultPlan WithSweeps(FaultPlan plan, IProtocol protocol, SeededRandom random) =>
-        protocol is { Promises.PlacementRules: true, ChangesMembers: true }
+        protocol is { Promises.ErasesKeys: true, ChangesMembers: true }
         && plan.Focus == RunFocus.None && random.Next(4) < (plan.UsesLocks ? 2 : 1)
             ? plan with { Settings = FaultPlanGenerator.With(plan.Settings, ReclaimBytes, "1") }
             : plan;

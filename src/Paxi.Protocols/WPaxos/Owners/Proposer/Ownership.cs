@@ -154,7 +154,7 @@ internal sealed class Ownership : OwnerState
     {
         _host.TellRouter(new OfferRead(new Place(Key, Slots.Ballot, Slots.Decided + 1), request, HasNewSlot));
         if (request.Mode == ReadMode.Leader && !HasNewSlot && Slots.Open == 0
-            && Options.HasLeasesIn(_host.Start.Context.Epoch))
+            && Options.HasLeasesIn(_host.Start.Context))
         {
             // The read does not wait for this slot, which lets later ones use a lease.
             Propose(Batch.NoOp, share: null, Stamp, [], needsReply: false);

@@ -167,7 +167,7 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
 
     private static State InitialState(RouterContext router)
     {
-        if (!router.Options.HasLeasesIn(router.Replica.Epoch))
+        if (!router.Options.HasLeasesIn(router.Replica))
         {
             return new Off();
         }

@@ -33,7 +33,7 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
     private readonly RoundBatcher<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
     private readonly List<(ObjectKey Object, OwnedRequest Request)> _arrived = [];
-    private readonly bool _hasLeases = router.Options.HasLeasesIn(router.Replica.Epoch);
+    private readonly bool _hasLeases = router.Options.HasLeasesIn(router.Replica);
 
     /// <summary>The number of requests that went to the owner after an attempt.</summary>
     public long Failed { get; private set; }

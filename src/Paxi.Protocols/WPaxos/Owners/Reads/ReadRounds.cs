@@ -39,7 +39,7 @@ internal sealed class ReadRounds(
     {
         // Only an actor can propose the slot that a lease needs.
         var needsSlot = request.Mode == ReadMode.Leader && !row.HasNewSlot
-            && router.Options.HasLeasesIn(router.Replica.Epoch);
+            && router.Options.HasLeasesIn(router.Replica);
         if (needsSlot || request.NeedsOwner || !owners.Table.IsAtRest(key))
         {
             return false;

@@ -22,7 +22,7 @@ internal sealed class RouterContext
         (_clock, _timers) = (actor.System.Clock(), timers);
         _keys = replica.KeyQuorums;
         Neighbours = new Neighbours(replica.Self, _keys, options.ElectionTimeout, options.IsThrifty);
-        Demand = options is { IsAdaptive: true, Policy: StealPolicies.Share }
+        Demand = options is { IsAdaptive: true, Policy: StealPolicies.Share, OwnPolicy: null }
             ? new ZoneDemand(replica.Self, options.ElectionTimeout, Now)
             : null;
         Contended = new ContendedObjects(this);

@@ -35,7 +35,7 @@ internal sealed class ObjectMoves(
 
     /// <summary>Null if objects never move.</summary>
     private readonly Func<IStealPolicy>? _createPolicy = !hasFixedOwners && router.Options.IsAdaptive
-        ? StealPolicies.Find(router.Options.Policy, router.Options.Threshold)
+        ? router.Options.OwnPolicy ?? StealPolicies.Find(router.Options.Policy, router.Options.Threshold)
         : null;
 
     private readonly Dictionary<ObjectKey, LinkedListNode<Period>> _periods = [];
