@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -141,6 +142,15 @@ public sealed class LogKeeper : LogStore
     /// <param name="slot">The last decided slot. A lower value than before has no effect.</param>
     /// <param name="proposer">The replica that answers the clients, and is asked first for missing entries.</param>
     public void Decide(long slot, ReplicaId proposer) => _feed.Decide(slot, proposer);
+
+    /// <summary>
+    /// Fetches the decided entries up to this slot in the background, or a snapshot if they were discarded. They
+    /// replace any local votes, and <see cref="LogStore.Decided"/> rises during a later <see cref="Handle"/>. Use it
+    /// instead of <see cref="Decide"/> if a local vote may not be the decided one. Repeating the call is harmless.
+    /// </summary>
+    /// <param name="slot">A slot up to which all are known to be decided.</param>
+    /// <param name="source">The replica to ask first.</param>
+    public void CatchUp(long slot, ReplicaId source) => _feed.Learner.Tell(new CommitSeen(slot, source));
 
     /// <summary>
     /// Handles the messages for the log from the learner, the journal and peers. On <see cref="RolesStarted"/>, it

@@ -170,7 +170,7 @@ public sealed class ReplicatedLog
     /// </summary>
     /// <param name="slot">A slot that is known to be committed.</param>
     /// <param name="source">The replica to ask first.</param>
-    public void CatchUp(long slot, ReplicaId source) => Learner.Tell(new CommitSeen(slot, source));
+    public void CatchUp(long slot, ReplicaId source) => _keeper.CatchUp(slot, source);
 
     /// <summary>Handles a message from the journal, the local learner or another replica's learner.</summary>
     /// <param name="wasChanged">Whether entries were added or replaced by committed ones from another replica.</param>
