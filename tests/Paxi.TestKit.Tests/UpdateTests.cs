@@ -29,6 +29,7 @@ public sealed class UpdateTests
         Assert.Null(await paxi.GetStringAsync("old"));
 
         Assert.False(await paxi.UpdateAsync(["old", "new"], Rename));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => paxi.UpdateAsync(["new"], static _ => null!));
         await Assert.ThrowsAsync<FormatException>(
             () => paxi.UpdateAsync(["new"], entries => [Changed(entries, "new", 1)]));
         Assert.Equal(renamed!.ModRevision, (await paxi.GetEntryAsync("new"))!.ModRevision);

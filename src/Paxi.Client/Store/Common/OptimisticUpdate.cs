@@ -37,7 +37,8 @@ internal static class OptimisticUpdate
             var entries = distinct.Zip(found)
                 .ToDictionary(static pair => pair.First, static pair => pair.Second.Entries.SingleOrDefault());
             Condition[] unchanged = [.. entries.Select(static pair => Unchanged(pair.Key, pair.Value))];
-            var writes = update(entries);
+            var writes = update(entries) ?? throw new InvalidOperationException(
+                "The update function returned null. To write nothing, return an empty list.");
             if (writes.Count == 0)
             {
                 return false;
