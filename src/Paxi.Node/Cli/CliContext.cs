@@ -55,6 +55,9 @@ internal sealed class CliContext
     /// <summary>Whether something went to standard output since <see cref="BeginCommand"/>.</summary>
     public bool HasPrinted => _printed.IsUsed;
 
+    /// <summary>Whether a subcommand has asked for standard input, which was not available.</summary>
+    public bool HasRefusedInput { get; private set; }
+
     public bool Terminal { get; }
 
     /// <summary>Whether subcommands run in <c>paxi shell</c>, with no program name and no standard input.</summary>
@@ -103,6 +106,7 @@ internal sealed class CliContext
     {
         if (_input is null && Files.IsStandardInput(path))
         {
+            HasRefusedInput = true;
             throw new UsageException(InShell
                 ? "a command in the shell cannot read standard input; use a file instead"
                 : "standard input is closed; redirect it from a file or a pipe");

@@ -120,6 +120,7 @@ public sealed class ShellTests : CommandLineSpec
     [InlineData("put b `\nput c 1\n`\n", "use ` as text")]
     [InlineData("put b ~\nput c 1\n", "use ~ as text")]
     [InlineData("put b '\uFFFD\nput c 1\n'\n", "not valid UTF-8")]
+    [InlineData("if cas a 1 2\nthen\nput c 1\nfi\n", "'if' is not supported")]
     [InlineData("exit 1\nput c 1\n", "exit takes no argument")]
     public async Task A_script_stops_before_a_command_that_is_refused(string rest, string reason)
     {
@@ -147,7 +148,7 @@ public sealed class ShellTests : CommandLineSpec
     [InlineData("placement apply /dev/stdin")]
     public async Task A_command_cannot_read_standard_input(string line)
     {
-        var ran = await ShellAsync($"{line}\n");
+        var ran = await ShellAsync($"{line}\nput b 1\n");
         Assert.Equal(2, ran.Status);
         Assert.Contains("cannot read standard input", ran.Error, StringComparison.Ordinal);
         Assert.Empty(Cluster.Sent);

@@ -12,7 +12,7 @@ namespace Paxi.Node.Cli;
 
 /// <summary>
 /// Runs the commands of <c>paxi shell</c> against one cluster. A script continues after a command that fails, but not
-/// after one that <see cref="ShellWords"/> refuses, because the following lines may belong to that command.
+/// after unsupported syntax or a request for standard input, because the following lines may belong to that command.
 /// </summary>
 internal sealed class ShellSession
 {
@@ -60,8 +60,14 @@ internal sealed class ShellSession
             var status = ExitStatus.Good;
             while (await Files.LoadAsync(commands.Read, running.Token) is { } words && !IsExit(words))
             {
+                RefuseReservedWord(words);
                 status = await RunCommandAsync(words, running.Token) ?? status;
                 running.Token.ThrowIfCancellationRequested();
+                if (_context.HasRefusedInput)
+                {
+                    _context.Error.WriteLine($"paxi shell: the lines after command {_started} were not run");
+                    return ExitStatus.Usage;
+                }
             }
 
             return status;
@@ -176,6 +182,15 @@ internal sealed class ShellSession
         ["exit" or "quit", ..] => throw new UsageException($"{words[0]} takes no argument"),
         _ => false,
     };
+
+    /// <exception cref="UsageException">The command begins a condition, a loop or a group of sh.</exception>
+    private static void RefuseReservedWord(IReadOnlyList<string> words)
+    {
+        if (words is ["if" or "while" or "until" or "for" or "case" or "{" or "!", ..])
+        {
+            throw new UsageException($"'{words[0]}' is not supported; use a script of sh that calls paxi");
+        }
+    }
 
     private SharedCluster OpenCluster(string? config) => config is null
         ? new SharedCluster(_cluster)
