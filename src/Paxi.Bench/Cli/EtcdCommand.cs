@@ -36,7 +36,14 @@ internal static class EtcdCommand
             await using var cluster = EtcdCluster.Start(parsed.GetValue(program) ?? "etcd", (int)parsed.GetValue(members), directory.Path);
             var shared = (int)Math.Min(parsed.GetValue(connections), plan.Clients);
             await using var driver = await EtcdDriver.ConnectAsync(cluster, shared, cancellation);
-            var target = new LoadTarget { Algorithm = "etcd", Replicas = cluster.Clients.Count, Driver = driver, Processes = () => cluster.Processes };
+            var target = new LoadTarget
+            {
+                Algorithm = "etcd",
+                Replicas = cluster.Clients.Count,
+                Driver = driver,
+                ReadMode = "linearizable",
+                Processes = () => cluster.Processes,
+            };
             var record = new RunRecord(
                 $"etcd: {cluster.Clients.Count} members as processes, gRPC to the leader, {plan.Clients} clients", CommandWords.Of(parsed), "", folder);
             return await Reporting.MeasureAsync(target, workload, plan, record, cluster.Death, output.Json(parsed), cancellation);

@@ -101,6 +101,9 @@ internal sealed record LoadReport
     /// <summary>The prefix of the keys in a cluster that was already running; otherwise null.</summary>
     internal string? KeyPrefix { get; init; }
 
+    /// <summary>The share of writes, the keys, the value size and the read mode, as names and values.</summary>
+    internal IReadOnlyList<KeyValuePair<string, string>> Workload { get; init; } = [];
+
     /// <summary>What a reader must know about the setup to interpret the results, one line each.</summary>
     internal IReadOnlyList<string> Notes { get; init; } = [];
 

@@ -24,6 +24,7 @@ internal static class ReportPage
         page.Element("p", Lead(result.Report), "lead");
         Verdicts(page, result);
         page.Figures(Headline(result.Report));
+        Workload(page, [result.Report]);
         foreach (var chart in RunCharts.Of(result))
         {
             page.Add(chart);
@@ -44,6 +45,18 @@ internal static class ReportPage
     }
 
     internal static string Number(double value, string format = "N0") => value.ToString(format, CultureInfo.InvariantCulture);
+
+    /// <summary>Adds the workload, with every value of a field in which the runs differ.</summary>
+    internal static void Workload(Page page, IEnumerable<LoadReport> runs)
+    {
+        var facts = runs.SelectMany(static run => run.Workload).Distinct()
+            .GroupBy(static fact => fact.Key, static fact => fact.Value).ToArray();
+        if (facts.Length > 0)
+        {
+            page.Element("h2", "Workload");
+            page.Table([], facts.Select(static values => (IReadOnlyList<Cell>)[values.Key, string.Join("; ", values)]));
+        }
+    }
 
     private static string Lead(LoadReport report) => string.Create(CultureInfo.InvariantCulture,
         $"{report.Algorithm}, {report.Replicas} replicas, {report.Clients:N0} clients, "

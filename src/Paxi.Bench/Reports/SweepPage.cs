@@ -26,6 +26,7 @@ internal static class SweepPage
                 "they appear as rings in the charts and in red in the table. Lines, medians and ratios exclude them.");
         }
 
+        ReportPage.Workload(page, points.Select(static point => point.Report));
         if (sweep.IsPaired)
         {
             Ratios(page, sweep);

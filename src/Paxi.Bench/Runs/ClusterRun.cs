@@ -60,6 +60,8 @@ internal sealed class ClusterRun(PaxiSettings settings, AccessSpec access, LoadS
             Replicas = settings.Ids.Length,
             Server = Server,
             Driver = driver,
+            ReadMode = settings.Section.GetString("read")
+                + (access.IsHttp && Keys is not null ? " in this file; over HTTP, the replica's setting applies" : ""),
             Processes = Processes,
             Counters = counters,
             Keys = Keys,

@@ -235,6 +235,7 @@ internal sealed class WanExperiment : IDisposable
             Unknown = _samples.Count(WanOutcome.Unknown),
             Latency = LatencySummary.Of(histogram),
             PerSecond = [.. seconds.Select(static second => second.Operations)],
+            Workload = _settings.Workload.Facts(_cluster.Settings.GetString("read")),
             FirstError = _samples.FirstError,
             Counters = counters,
             Notes = _leaderWarning is null ? [] : [_leaderWarning],

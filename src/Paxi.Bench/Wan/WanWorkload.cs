@@ -80,6 +80,10 @@ internal sealed class WanWorkload
     private static WorkloadSettings OwnKeys(WorkloadSettings settings, int region) =>
         settings with { Distribution = "uniform", Min = settings.Min + (region * settings.K) };
 
+    /// <inheritdoc cref="WorkloadFacts"/>
+    public KeyValuePair<string, string>[] Facts(string readMode) => WorkloadFacts.Of(
+        [.. from parts in _regions from part in parts where part.Weight > 0 select part.Settings], Text, readMode);
+
     /// <summary>The operations of all clients of a run.</summary>
     internal WanOperations Begin(ulong seed) => new(_regions, seed);
 }

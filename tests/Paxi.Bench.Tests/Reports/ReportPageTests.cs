@@ -2,6 +2,7 @@ using System.Xml.Linq;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
 using Paxi.Bench.Results;
+using Paxi.Bench.Workloads;
 using Xunit;
 
 namespace Paxi.Bench.Tests.Reports;
@@ -86,6 +87,22 @@ public sealed class ReportPageTests
         Assert.Contains(texts, static text => text.Value.Contains(Markup, StringComparison.Ordinal));
         Assert.Contains(texts, static text => text.Value.Contains("<script>", StringComparison.Ordinal));
         Assert.DoesNotContain(drawing.Descendants(), static element => element.Name.LocalName is "b" or "script");
+    }
+
+    [Fact]
+    public void The_workload_is_listed_and_shared_keys_count_once()
+    {
+        using var folder = new PageFolder("workload");
+        var part = new WorkloadSettings { K = 1000, W = 0.05, ValueBytes = 16, MaxValueBytes = 2048 };
+        WorkloadSettings[] parts = [part, part with { Min = 500 }, part with { Min = 5000, K = 1 }];
+        var facts = WorkloadFacts.Of(parts, "uniform", "any");
+        var run = Of("one-second");
+
+        var path = ReportPage.Write(folder.Path, run with { Report = run.Report with { Workload = facts } });
+
+        Assert.Equal(["5 %", "1,501", "uniform", "16 to 2,048 bytes", "any"], facts.Select(static fact => fact.Value));
+        var text = File.ReadAllText(path).Replace("&#160;", " ", StringComparison.Ordinal);
+        Assert.All(facts, fact => Assert.Contains($">{fact.Value}<", text, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -40,7 +40,7 @@ public sealed class ComparedRunTests : IDisposable
         Assert.Equal(operations, seconds);
         Assert.Contains("#[Max", File.ReadAllText(Path.Combine(_path, "latency.hgrm")), StringComparison.Ordinal);
         Assert.Equal(configuration.Length > 0, File.Exists(Path.Combine(_path, "configuration.hocon")));
-        Assert.True(File.Exists(Path.Combine(_path, "report.html")));
+        Assert.Contains("value size", File.ReadAllText(Path.Combine(_path, "report.html")), StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(_path, RunFolder.InvalidName)));
     }
 
