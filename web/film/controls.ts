@@ -53,6 +53,8 @@ function connectButtons(player: Player): void {
     byId("play").onclick = () => player.toggle();
     byId("back").onclick = () => player.goTo(player.index - 1);
     byId("next").onclick = () => player.goTo(player.index + 1);
+    byId("previous-leader").onclick = () => player.goToLeaderChange(-1);
+    byId("next-leader").onclick = () => player.goToLeaderChange(1);
     byId("in").onclick = () => player.zoomBy(2);
     byId("out").onclick = () => player.zoomBy(0.5);
     byId("violation").onclick = () => jump(player);
@@ -119,6 +121,7 @@ function connectKeyboard(player: Player): void {
             "end": () => player.goTo(Infinity),
             "[": () => player.goToFlag(-1),
             "]": () => player.goToFlag(1),
+            "l": () => player.goToLeaderChange(event.shiftKey ? -1 : 1),
             "+": () => player.zoomBy(2),
             "=": () => player.zoomBy(2),
             "-": () => player.zoomBy(0.5),

@@ -22,6 +22,8 @@ export class Film {
     /** How many messages there are of each type. */
     readonly types = new Map<string, number>();
     readonly logs = new Set<string>();
+    /** The steps in which a log gets another leader or owner. The first owner of a key is no change. */
+    readonly leaderChanges = new Set<number>();
     private readonly lists: string[][];
 
     constructor(readonly reel: Reel) {
@@ -30,11 +32,15 @@ export class Film {
         this.isTranscript = reel.kind.includes(Kind.Command);
         this.violation = reel.kind.indexOf(Kind.Violation);
         this.lists = reel.lists.map(list => list ? list.split(",").map(index => reel.texts[+index]) : []);
+        const leaders = new Map([["", -1]]);
         for (let step = 0; step < this.length; step++) {
             reel.ticks[step] += reel.ticks[step - 1] ?? 0;
             const kind = reel.kind[step];
             if (kind === Kind.Send) this.types.set(this.name(step), (this.types.get(this.name(step)) ?? 0) + 1);
             else if (kind >= Kind.Promise && kind <= Kind.Restore) this.logs.add(this.log(step));
+            if (kind !== Kind.Lead) continue;
+            if ((leaders.get(this.log(step)) ?? this.lane(step)) !== this.lane(step)) this.leaderChanges.add(step);
+            leaders.set(this.log(step), this.lane(step));
         }
     }
 

@@ -46,6 +46,8 @@ export class Panels {
         position.max = `${scene.steps.length - 1}`;
         position.value = `${index}`;
         position.ariaValueText = `${index + 1} of ${scene.steps.length}`;
+        byId<HTMLButtonElement>("previous-leader").disabled = scene.leaderChangeFrom(index, -1) === undefined;
+        byId<HTMLButtonElement>("next-leader").disabled = scene.leaderChangeFrom(index, 1) === undefined;
         const prose = this.states.proseAt(step ?? -1);
         byId("prose").hidden = !prose;
         setText(byId("prose"), prose);

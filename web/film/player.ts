@@ -88,6 +88,10 @@ export class Player {
         this.goTo(index);
     }
 
+    goToLeaderChange(direction: 1 | -1): void {
+        this.goTo(this.scene.leaderChangeFrom(this.index, direction) ?? this.index);
+    }
+
     /** To the step that is nearest to a point of the picture. */
     pick(x: number, y: number): void {
         const { film, scene } = this;

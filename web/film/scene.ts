@@ -38,6 +38,8 @@ export class Scene {
     /** Of each of `steps`, in pixels at zoom 1; never descending. */
     readonly places: Float64Array;
     readonly spans: Span[] = [];
+    /** The indexes in `steps` at which a leader or an owner changes. */
+    readonly leaderChanges: number[];
     /** The lanes from top to bottom. */
     readonly lanes: number[];
     /** A longer arrow, in pixels, is drawn as a stub at each end: many that are nearly level would hide the lanes. */
@@ -49,6 +51,7 @@ export class Scene {
 
     constructor(readonly film: Film, readonly filter: Filter) {
         this.steps = select(film, filter);
+        this.leaderChanges = [...this.steps.keys()].filter(index => film.leaderChanges.has(this.steps[index]));
         this.places = new Float64Array(this.steps.length);
         const used = new Set(film.reel.lane);
         const replicas = [...film.reel.lanes.keys()].filter(lane => lane !== film.clients && used.has(lane));
@@ -67,6 +70,11 @@ export class Scene {
 
     /** The index in `steps` of this step, or of the last one before it. */
     indexOf(step: number): number { return Math.max(0, lastUpTo(this.steps, step)); }
+
+    /** The index of the nearest change of a leader or an owner before or after this one, if there is any. */
+    leaderChangeFrom(index: number, direction: 1 | -1): number | undefined {
+        return this.leaderChanges[direction > 0 ? lastUpTo(this.leaderChanges, index) + 1 : lastUpTo(this.leaderChanges, index - 1)];
+    }
 
     /** 1 for a message to a lane below its sender's, -1 for one above. */
     slope(send: number): number { return Math.sign(this.lanes.indexOf(this.film.to(send)) - this.lanes.indexOf(this.film.lane(send))); }

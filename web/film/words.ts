@@ -9,7 +9,8 @@ export function count(number: number): string {
 }
 
 function shorten(text: string, most: number): string {
-    return text.length <= most ? text : `${text.slice(0, most - 1)}…`;
+    const characters = [...text];
+    return characters.length <= most ? text : `${characters.slice(0, most - 1).join("")}…`;
 }
 
 /** A version that is made of a clock is long; its end tells it from the others. */

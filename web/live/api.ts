@@ -52,9 +52,11 @@ export async function readKeys(prefix: string, onlyLocks: boolean, after?: strin
 
 export interface Fault {
     at: string;
-    kind: "crash" | "drop" | "slow" | "flaky";
-    t: number;
+    kind: "crash" | "drop" | "slow" | "flaky" | "partition";
+    t?: number;
     id?: string;
+    ids?: string;
+    heal?: "all";
     ms?: number;
     p?: number;
 }
@@ -64,12 +66,12 @@ export async function inject(fault: Fault): Promise<void> {
     await ask(`_paxi/fault?${query}`, 10_000, { method: "POST" });
 }
 
-/** Reads, or with a value writes. As JSON, since not every key can be a path. Returns the value before. */
-export async function command(key: string, value?: string): Promise<Uint8Array> {
+/** Reads, or with a value writes. As JSON, since not every key can be a path. Returns the value before, or null if absent. */
+export async function command(key: string, value?: string): Promise<Uint8Array | null> {
     const base64 = value === undefined ? null : btoa(Array.from(new TextEncoder().encode(value), byte => String.fromCharCode(byte)).join(""));
     const body = JSON.stringify({ Key: key, Value: base64 });
     const answer = await ask("./", 60_000, { method: "POST", headers: { "Content-Type": "application/json" }, body });
-    return new Uint8Array(await answer.arrayBuffer());
+    return answer.headers.get("Paxi-Value") === "absent" ? null : new Uint8Array(await answer.arrayBuffer());
 }
 
 export async function readOwner(key: string): Promise<string | null> {

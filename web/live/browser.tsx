@@ -2,7 +2,7 @@
 import { useRef, useState } from "preact/hooks";
 import { readKeys, Refusal } from "./api";
 import type { KeyPage, KeyRow } from "./state";
-import { clock, count, none, plural, zoneColour } from "./text";
+import { clock, count, none, plural, zoneColour, zoneName } from "./text";
 
 interface Query {
     prefix: string;
@@ -27,13 +27,13 @@ function Rows({ rows, regions }: { rows: KeyRow[]; regions?: string[] }) {
     const hasOwners = hasRules || rows.some(row => row.owner);
     return <div class="wide" tabIndex={0} role="group" aria-labelledby="browser"><table>
         <thead><tr>
-            <th>Key</th><th>Value</th>{hasOwners && <th>Owner zone</th>}{hasRules && <th>Placement rule</th>}<th>Time to live</th><th>Lock</th>
+            <th>Key</th><th>Value</th>{hasOwners && <th>Last known owner</th>}{hasRules && <th>Placement rule</th>}<th>Time to live</th><th>Lock</th>
         </tr></thead>
         <tbody>{rows.map(row => <tr>
             <th scope="row" class="stored"><bdi>{row.key}</bdi></th>
-            <td class="stored"><bdi>{row.value}</bdi></td>
+            <td class="stored"><bdi>{row.value}</bdi>{row.isStale && <small class="fault">may be out of date</small>}</td>
             {hasOwners && <td>{row.zone === null ? "unknown" : <span style={{ color: `var(--${zoneColour(row.zone)})` }}>
-                {regions?.[row.zone - 1] ?? `zone ${row.zone}`}{row.owner && ` (${row.owner})`}
+                {zoneName(row.zone, regions)}{row.owner && ` (${row.owner})`}
             </span>}</td>}
             {hasRules && <td>{row.rule}</td>}
             <td>{timeToLive(row)}</td>
@@ -42,9 +42,10 @@ function Rows({ rows, regions }: { rows: KeyRow[]; regions?: string[] }) {
     </table></div>;
 }
 
-export function KeyBrowser({ regions }: { regions?: string[] }) {
+/** @param changedAt When the newest event happened. */
+export function KeyBrowser({ regions, changedAt = 0 }: { regions?: string[]; changedAt?: number }) {
     const [prefix, setPrefix] = useState("");
-    const [shown, setShown] = useState<{ query: Query; page: KeyPage }>();
+    const [shown, setShown] = useState<{ query: Query; page: KeyPage; at: number }>();
     const [status, setStatus] = useState({ text: "", tone: "soft" });
     const newest = useRef<Query | null>(null);
 
@@ -59,7 +60,7 @@ export function KeyBrowser({ regions }: { regions?: string[] }) {
             setStatus({ text: `Cannot list the keys: ${page}`, tone: "wrong" });
         } else {
             const more = page.next && page.keys.length === 0 ? ". Select Next to continue the search" : "";
-            setShown({ query, page });
+            setShown({ query, page, at: Date.now() });
             setStatus({ text: `Page ${query.cursors.length + 1}: ${plural(page.keys.length, "key")} at ${clock(Date.now())}${more}`, tone: "soft" });
         }
     }
@@ -83,6 +84,10 @@ export function KeyBrowser({ regions }: { regions?: string[] }) {
             <button type="button" disabled={cursors.length === 0} onClick={() => turn(cursors.slice(0, -1))}>Previous</button>
             <button type="button" disabled={!shown?.page.next} onClick={() => turn([...cursors, shown!.page.next!])}>Next</button>
         </form>
+        {shown?.page.isStale && <p class="fault">
+            This replica had no quorum for a part of the prefix, and listed its own copy of that part. Newer keys may be missing there.
+        </p>}
+        {shown && changedAt > shown.at && <p class="fault">The cluster has changed since this list was read. List the keys again.</p>}
         {shown && shown.page.keys.length > 0 && <Rows rows={shown.page.keys} regions={regions} />}
     </section>;
 }

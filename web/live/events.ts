@@ -1,5 +1,5 @@
 // What happened, from the differences between one view and the next.
-import { count, plural, some, tones } from "./text";
+import { count, plural, some, tones, zoneName } from "./text";
 import { sum, type Replica, type View } from "./view";
 
 export interface Event {
@@ -23,29 +23,50 @@ interface Growing {
     grewAt: number;
 }
 
+/** A key, its previous owner and its new one. */
+interface Move {
+    key: string;
+    from: string;
+    to: string;
+}
+
 const total = (tally: Tally) => sum([...tally.values()]) ?? 0;
 
-function add(tally: Tally, replicas: Replica[], of: "took" | "lost" | "fetched"): void {
+function add(tally: Tally, replicas: Replica[], of: "took" | "fetched"): void {
     for (const replica of replicas.filter(replica => replica[of] > 0)) tally.set(replica.id, (tally.get(replica.id) ?? 0) + replica[of]);
 }
 
-function ranked(tally: Tally): string {
-    return some([...tally].sort((a, b) => b[1] - a[1]).map(([id]) => id));
+function ranked(tally: Tally, name = (id: string) => id): string {
+    return some([...tally].sort((a, b) => b[1] - a[1]).map(([id]) => name(id)));
+}
+
+function changeOf(before: Replica | undefined, { state, report }: Replica): Pick<Event, "tone" | "text"> | undefined {
+    if (!before || state === before.state || state === "connecting") return undefined;
+    if (state === "running") {
+        return before.state === "connecting" ? undefined : { tone: "good", text: `is ${before.state === "unreachable" ? "responding" : "running"} again` };
+    }
+
+    if (state === "unreachable") return { tone: "wrong", text: "is not responding" };
+    if (state === "crashed") return { tone: "wrong", text: "has crashed" };
+    return { tone: state === "failed" ? "wrong" : "fault", text: `is ${state}${report?.reason ? `: ${report.reason}` : ""}` };
 }
 
 export class Events {
     /** The newest first. */
     list: Event[] = [];
+    /** When an event was last added or extended. */
+    changedAt = 0;
     private numbered = 0;
     private now = 0;
     /** Those that were away or behind, with the last slot that they had then. */
     private readonly returning = new Map<string, number>();
     private before = 0;
-    private moves?: Growing & { took: Tally; lost: Tally };
+    private moves?: Growing & { took: Tally; last?: Move };
     private fetches?: Growing & { fetched: Tally };
 
     note(at: number, tone: Event["tone"], text: string): Event {
         const event = { number: ++this.numbered, at, tone, text };
+        this.changedAt = at;
         this.list = [event, ...this.list.slice(0, maxEvents - 1)];
         return event;
     }
@@ -53,12 +74,12 @@ export class Events {
     compare(at: number, before: View, view: View): void {
         [this.before, this.now] = [this.now, at];
         this.compareLinks(before, view);
+        this.compareStates(before, view);
         for (const replica of view.replicas) {
             const earlier = before.replicas.find(({ id }) => id === replica.id);
             if (!earlier) {
                 this.tell("plain", `${replica.id} was added`);
             } else if (earlier.state !== "connecting" || replica.state !== "running") {
-                this.compareState(earlier, replica);
                 this.compareProgress(earlier, replica);
             }
         }
@@ -99,12 +120,17 @@ export class Events {
         }
     }
 
-    private compareState(before: Replica, { id, state, report }: Replica): void {
-        if (state === before.state || state === "connecting") return;
-        if (state === "running") this.tell("good", `${id} ${before.state === "unreachable" ? "is responding" : "is running"} again`);
-        else if (state === "unreachable") this.tell("wrong", `${id} is not responding`);
-        else if (state === "crashed") this.tell("wrong", `${id} has crashed`);
-        else this.tell(state === "failed" ? "wrong" : "fault", `${id} is ${state}${report?.reason ? `: ${report.reason}` : ""}`);
+    /** Replicas to which the same has happened share one event. */
+    private compareStates(before: View, view: View): void {
+        const alike = new Map<string, { tone: Event["tone"]; ids: string[] }>();
+        for (const replica of view.replicas) {
+            const change = changeOf(before.replicas.find(({ id }) => id === replica.id), replica);
+            if (change) alike.set(change.text, { tone: change.tone, ids: [...alike.get(change.text)?.ids ?? [], replica.id] });
+        }
+
+        for (const [text, { tone, ids }] of alike) {
+            this.tell(tone, `${some(ids)} ${ids.length === 1 ? text : text.replace(/^is/, "are").replace(/^has/, "have")}`);
+        }
     }
 
     private compareProgress(before: Replica, { id, executed, isBehind, lag, catchUp }: Replica): void {
@@ -151,20 +177,21 @@ export class Events {
         return later.length === 0 || (growing.grewAt >= this.before && later.every(event => event.tone === "move"));
     }
 
-    private tallyObjects({ replicas }: View): void {
+    private tallyObjects({ replicas, state }: View): void {
         if (replicas.some(replica => replica.took > 0)) {
-            if (!this.isOpen(this.moves)) this.moves = { event: this.tell("move", ""), grewAt: 0, took: new Map(), lost: new Map() };
-            this.moves!.grewAt = this.now;
+            if (!this.isOpen(this.moves)) this.moves = { event: this.tell("move", ""), grewAt: 0, took: new Map() };
+            this.changedAt = this.moves!.grewAt = this.now;
         }
 
         if (this.moves && this.isOpen(this.moves)) {
-            const { event, took, lost } = this.moves;
+            const { event, took } = this.moves;
             add(took, replicas, "took");
-            add(lost, replicas, "lost");
-            // They need not be the same objects: an owner that was away learns of its losses when it is back.
-            const losses = lost.size > 0 ? `. Meanwhile ${ranked(lost)} gave up ${count(total(lost))}` : "";
+            const taker = replicas.find(replica => replica.took > 0 && replica.report?.last_move);
+            const last = this.moves.last = taker ? { ...taker.report!.last_move!, to: taker.id } : this.moves.last;
+            const place = (id: string) => `${zoneName(parseInt(id), state.regions)} (${id})`;
             const least = replicas.some(replica => replica.countsSteals) ? "" : "At least ";
-            event.text = `${least}${plural(total(took), "key")} moved to ${ranked(took)}${losses}`;
+            event.text = last && total(took) === 1 ? `"${last.key}" moved from ${place(last.from)} to ${place(last.to)}`
+                : `${least}${plural(total(took), "key")} moved to ${ranked(took, place)}${last ? `, including "${last.key}" from ${place(last.from)}` : ""}`;
         }
 
         if (replicas.some(replica => replica.fetched > 0)) {

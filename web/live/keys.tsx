@@ -1,5 +1,5 @@
 // Keys to read and set. What users stored is only ever the text of an element.
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { command, explain, readOwner, Refusal } from "./api";
 import { clock, duration, plural } from "./text";
 
@@ -13,8 +13,9 @@ interface Row {
     note: string;
 }
 
-function show(bytes: Uint8Array): { value: string; note: string } {
-    const size = bytes.length > 0 ? plural(bytes.length, "byte") : "empty or absent";
+function show(bytes: Uint8Array | null): { value: string; note: string } {
+    if (!bytes) return { value: "", note: "the key does not exist" };
+    const size = bytes.length > 0 ? plural(bytes.length, "byte") : "the value is empty";
     const [head, more] = [bytes.subarray(0, maxShown), bytes.length > maxShown ? "…" : ""];
     try {
         // As a stream, so that a character which the cut divides is no error.
@@ -24,11 +25,24 @@ function show(bytes: Uint8Array): { value: string; note: string } {
     }
 }
 
-export function Keys({ hasOwners, refused }: { hasOwners: boolean; refused(error: unknown): void }) {
+/** Cancel has the focus, so that a second Enter overwrites nothing. */
+function EmptyValueQuestion({ name, answer }: { name: string; answer(isConfirmed: boolean): void }) {
+    const cancel = useRef<HTMLButtonElement>(null);
+    useLayoutEffect(() => cancel.current!.focus(), []);
+    return <div class="question" role="alertdialog" aria-labelledby="question" onKeyDown={event => event.key === "Escape" && answer(false)}>
+        <p id="question">The Value field is empty. If <b><bdi>{name}</bdi></b> has a value, this overwrites it with an empty one.</p>
+        <button class="fault" onClick={() => answer(true)}>Write an empty value</button>
+        <button ref={cancel} onClick={() => answer(false)}>Cancel</button>
+    </div>;
+}
+
+export function Keys({ hasOwners, readsLocally, refused }: { hasOwners: boolean; readsLocally?: boolean; refused(error: unknown): void }) {
     const [key, setKey] = useState("");
     const [value, setValue] = useState("");
     const [rows, setRows] = useState<Row[]>([]);
     const [waiting, setWaiting] = useState(0);
+    const [isAsking, setAsking] = useState(false);
+    const valueField = useRef<HTMLInputElement>(null);
 
     async function run(written?: string): Promise<Row> {
         const began = performance.now();
@@ -37,7 +51,10 @@ export function Keys({ hasOwners, refused }: { hasOwners: boolean; refused(error
             const took = duration(performance.now() - began);
             const shown = show(written === undefined ? answer : new TextEncoder().encode(written));
             const owner = hasOwners ? await readOwner(key).catch(() => null) : null;
-            const notes = [`${written === undefined ? "read" : "set"} at ${clock(Date.now())} in ${took}`, shown.note, owner && `owner ${owner}`];
+            const notes = [
+                `${written === undefined ? "read" : "set"} at ${clock(Date.now())} in ${took}`, shown.note, owner && `the owner was ${owner}`,
+                written === undefined && readsLocally && "may be out of date, because paxi.read = any",
+            ];
             return { key, value: shown.value, note: notes.filter(Boolean).join(" · ") };
         } catch (error) {
             refused(error);
@@ -45,10 +62,22 @@ export function Keys({ hasOwners, refused }: { hasOwners: boolean; refused(error
         }
     }
 
-    async function submit(event: SubmitEvent) {
+    function submit(event: SubmitEvent) {
         event.preventDefault();
+        const written = (event.submitter as HTMLButtonElement | null)?.value === "set" ? value : undefined;
+        setAsking(written === "");
+        if (written !== "") void send(written);
+    }
+
+    function answer(isConfirmed: boolean) {
+        setAsking(false);
+        valueField.current!.focus();
+        if (isConfirmed) void send("");
+    }
+
+    async function send(written?: string) {
         setWaiting(open => open + 1);
-        const row = await run((event.submitter as HTMLButtonElement | null)?.value === "set" ? value : undefined);
+        const row = await run(written);
         setWaiting(open => open - 1);
         setRows(before => [row, ...before.filter(other => other.key !== row.key)].slice(0, maxRows));
     }
@@ -64,14 +93,15 @@ export function Keys({ hasOwners, refused }: { hasOwners: boolean; refused(error
     const plain = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
     return <section class="keys" aria-labelledby="keys">
         <h2 id="keys">Read or write a key {waiting > 0 && <span class="tag">waiting…</span>}</h2>
-        <form onSubmit={submit}>
+        <form onSubmit={submit} onInput={() => setAsking(false)}>
             <label for="key">Key</label>
             <input id="key" required {...plain} value={key} onInput={event => setKey(event.currentTarget.value)} />
             <button value="read">Read</button>
             <label for="value">Value</label>
-            <input id="value" {...plain} value={value} onInput={event => setValue(event.currentTarget.value)} onKeyDown={setOnEnter} />
+            <input id="value" ref={valueField} {...plain} value={value} onInput={event => setValue(event.currentTarget.value)} onKeyDown={setOnEnter} />
             <button value="set">Set</button>
         </form>
+        {isAsking && <EmptyValueQuestion name={key} answer={answer} />}
         <ul aria-live="polite">{rows.map(row => <li key={row.key}>
             <button class="plain" onClick={() => setKey(row.key)}><bdi>{row.key === row.key.trim() ? row.key : `"${row.key}"`}</bdi></button>
             {row.value && <pre tabIndex={0}>{row.value}</pre>}

@@ -12,7 +12,7 @@ import { Lost, TokenForm } from "./notices";
 import { Replicas } from "./replicas";
 import { Ring } from "./ring";
 import { Summary, Verdict } from "./summary";
-import { clock, count, duration, zoneColour } from "./text";
+import { clock, count, duration, zoneColour, zoneName } from "./text";
 import type { View } from "./view";
 import { Watch, type Sample } from "./watch";
 import "./live.css";
@@ -42,7 +42,7 @@ function Charts({ view, samples }: { view: View; samples: Sample[] }) {
             { name: "p95", colour: "series-3", of: sample => sample.slowMs },
         ]} />
         {view.order === "owners" && <Chart title="Owned keys" samples={samples} format={count}
-            lines={view.zones.map(zone => ({ name: `zone ${zone}`, colour: zoneColour(zone), of: sample => sample.owned?.get(zone) }))} />}
+            lines={view.zones.map(zone => ({ name: zoneName(zone, view.state.regions), colour: zoneColour(zone), of: sample => sample.owned?.get(zone) }))} />}
     </div>;
 }
 
@@ -66,8 +66,8 @@ function Deployment({ watch, view }: { watch: Watch; view: View }) {
         <Details view={view} selected={selected} select={select} refused={refused} />
         <Charts view={view} samples={watch.samples} />
         <EventList events={watch.events.list} />
-        <KeyBrowser key={watch.tokens} regions={view.state.regions} />
-        <Keys hasOwners={view.order === "owners" || view.order === "groups"} refused={refused} />
+        <KeyBrowser key={watch.tokens} regions={view.state.regions} changedAt={watch.events.changedAt} />
+        <Keys hasOwners={view.order === "owners" || view.order === "groups"} readsLocally={view.state.local_reads} refused={refused} />
     </div>;
 }
 

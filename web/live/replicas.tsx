@@ -1,6 +1,6 @@
 import type { ComponentChild } from "preact";
 import { toneOf } from "./ring";
-import { count, none, zoneColour } from "./text";
+import { atMost, count, none, zoneColour } from "./text";
 import type { Replica, View } from "./view";
 
 interface Column {
@@ -18,16 +18,17 @@ export function Replicas({ view }: { view: View }) {
     const most = Math.max(1, ...view.replicas.map(replica => replica.owns ?? 0));
     const columns: Column[] = [
         { title: "State", cell: replica => <span class={toneOf(replica)} title={replica.unready}>
-            {replica.state === "running" && replica.unready ? "not ready" : replica.state}
+            {replica.state !== "running" ? replica.state : replica.unready ? "not ready" : replica.isCutOff ? "cut off" : "running"}
         </span> },
         { title: "Role", cell: ({ role, leads }) => role && <span class={leads ? "good" : ""}>{role}</span> },
         { title: "Ballot", cell: replica => replica.ballot },
         figure("Applied", replica => replica.executed),
         figure("Lag", replica => replica.lag),
         {
-            title: "Owned keys", cell: ({ owns, zone }) => owns === undefined ? undefined : <span class="share">
-                <i style={{ width: `${3 * owns / most}em`, background: `var(--${zoneColour(zone)})` }} />{count(owns)}
-            </span>,
+            title: "Owned keys", cell: ({ owns, zone, isOwnershipUnknown, isOwnershipDisputed }) => isOwnershipUnknown ? <span class="fault">unknown</span>
+                : owns === undefined ? undefined : <span class="share">
+                    <i style={{ width: `${3 * owns / most}em`, background: `var(--${zoneColour(zone)})` }} />{atMost(count(owns), isOwnershipDisputed)}
+                </span>,
         },
         figure("Moves/min", replica => replica.stealsPerMinute),
         figure("Stored", replica => replica.holds),

@@ -1,5 +1,5 @@
 // The deployment as a ring: no link passes through a third replica. Lengths are hundredths of the picture's width.
-import { duration, none, plural, short, zoneColour } from "./text";
+import { atMost, duration, none, plural, short, zoneColour } from "./text";
 import type { Link, Replica, View } from "./view";
 
 const radius = 35;
@@ -32,9 +32,9 @@ function bow(from: Point, to: Point): { path: string; along(share: number): Poin
     };
 }
 
-export function toneOf({ state, isBehind, role, unready }: Replica): string {
+export function toneOf({ state, isBehind, isCutOff, role, unready }: Replica): string {
     return ["unreachable", "crashed", "failed"].includes(state) ? "wrong"
-        : state !== "running" || unready || isBehind || role === "ex-leader" || role === "out of sync" ? "fault" : "";
+        : state !== "running" || unready || isBehind || isCutOff || role === "ex-leader" || role === "out of sync" ? "fault" : "";
 }
 
 export function roundTripOf(link: Link): string {
@@ -52,10 +52,11 @@ function Zone({ zone, region, from, to, size }: { zone: number; region?: string;
 }
 
 function Node({ replica, view, selected, select, angle }: Props & { replica: Replica; angle: number }) {
-    const { id, state, role, owns, gained, isBehind, lag } = replica;
+    const { id, state, role, owns, gained, isBehind, isCutOff, isOwnershipDisputed, lag } = replica;
     const { x, y } = point(angle);
-    const word = state === "unreachable" ? "no reply" : state !== "running" ? state : isBehind ? `lag ${short(lag!)}` : owns !== undefined ? `owns ${short(owns)}` : role;
-    const told = [`Replica ${id}`, state, role, owns !== undefined && `owns ${plural(owns, "key")}`, id === view.state.self && "serves this page"];
+    const word = state === "unreachable" ? "no reply" : state !== "running" ? state : isCutOff ? "cut off"
+        : isBehind ? `lag ${short(lag!)}` : owns !== undefined ? `owns ${atMost(short(owns), isOwnershipDisputed)}` : role;
+    const told = [`Replica ${id}`, state, role, isCutOff && "cut off", owns !== undefined && `owns ${atMost(plural(owns, "key"), isOwnershipDisputed)}`, id === view.state.self && "serves this page"];
     return <button class={`node ${toneOf(replica)} ${replica.leads ? "leads" : ""}`} aria-pressed={id === selected}
         aria-label={told.filter(Boolean).join(", ")} onClick={() => select(id)}
         style={{ left: `${x}%`, top: `${y}%`, "--zone": `var(--${zoneColour(replica.zone)})` }}>

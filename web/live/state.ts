@@ -10,9 +10,17 @@ export interface State {
     /** Missing until every replica has had time to report. */
     verdict?: {
         severity: "healthy" | "warning" | "critical"; title: string; cause: string; advice: string;
+        /** The further failures that the cluster survives, in the sentences of `paxi status`. */
+        tolerance: string[];
+        /** The running voters that are not connected to the largest group. */
+        cut_off: string[];
         /** Why a running replica fails its health check, by its ID. */
         unready?: Record<string, string>;
     };
+    /** Whether reads are answered from one replica's copy. */
+    local_reads?: boolean;
+    /** The most that any replica holds. */
+    stored_keys?: number;
     /** Of the fullest replica. */
     quota?: { share: number; usage: string };
     replicas: { id: string; http_address: string | null; silent_ms: number; report: Report | null }[];
@@ -21,6 +29,8 @@ export interface State {
 export interface KeyPage {
     keys: KeyRow[];
     next: string | null;
+    /** Whether a part was read without a quorum, so that keys may also be missing. */
+    isStale: boolean;
 }
 
 export interface KeyRow {
@@ -32,6 +42,8 @@ export interface KeyRow {
     /** In seconds. */
     ttl: { granted: number | null; remaining: number | null } | null;
     lock: { state: "held" | "waiting" | "released" | "unknown"; holder: string } | null;
+    /** Whether it is the serving replica's own copy, read without a quorum. */
+    isStale: boolean;
 }
 
 export interface Report {
@@ -43,6 +55,8 @@ export interface Report {
     links?: Record<string, LinkReport | undefined>;
     /** Missing there too, and while the roles are down. */
     clients?: { since_ms: number; answered: number; failed?: number; refused: number; timed: number; latencies_us: number[] };
+    /** The key that it took over last, and its previous owner. */
+    last_move?: { key: string; from: string };
 }
 
 export interface LinkReport {

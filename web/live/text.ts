@@ -11,6 +11,7 @@ const brief = new Intl.NumberFormat("en", { notation: "compact", maximumSignific
 const twoDigits = new Intl.NumberFormat("en", { maximumSignificantDigits: 2 });
 
 export const count = (value?: number | null) => value == null ? none : whole.format(value);
+export const atMost = (text: string, isBound?: boolean) => isBound ? `≤ ${text}` : text;
 export const short = (value: number) => brief.format(value);
 export const plural = (value: number, what: string) => `${count(value)} ${what}${value === 1 ? "" : "s"}`;
 export const percent = (share: number) => `${count(share * 100)} %`;
@@ -24,6 +25,8 @@ export function duration(ms?: number | null): string {
 export function some(items: string[], most = 4): string {
     return items.length <= most ? items.join(", ") : `${items.slice(0, most - 1).join(", ")} and ${items.length - most + 1} more`;
 }
+
+export const zoneName = (zone: number, regions?: string[]) => regions?.[zone - 1] ?? `zone ${zone}`;
 
 /** The name of a zone's colour. Green comes late, since it marks leaders. */
 export const zoneColour = (zone: number) => `series-${[1, 0, 2, 5, 4, 3, 7, 6][zone % seriesCount]}`;

@@ -12,6 +12,8 @@ export interface Replica {
     report: Report | null;
     /** Why it fails its health check although it runs. */
     unready?: string;
+    /** It runs, but is not connected to the largest group of voters. */
+    isCutOff: boolean;
     /** "running", "crashed", "unreachable", "connecting" before its first answer, or what else it says. */
     state: string;
     role?: string;
@@ -23,14 +25,18 @@ export interface Replica {
     isBehind: boolean;
     catchUp?: string;
     holds?: number;
+    /** Missing while it is cut off. */
     owns?: number;
+    /** It has a count of keys, but is cut off, so other replicas may have taken them without its knowledge. */
+    isOwnershipUnknown?: boolean;
+    /** `owns` may be too high. An owner that was cut off learns of a loss only when it next uses the key. */
+    isOwnershipDisputed?: boolean;
     stealsPerMinute?: number;
-    /** Objects since the answer before: by how many more it owns, and how many it took from others, lost, and fetched. */
+    /** Objects since the answer before: by how many more it owns, and how many it took from others, and fetched. */
     gained: number;
     took: number;
     /** Without a count of steals, `took` is the growth of those of the last minute, and may be too small. */
     countsSteals: boolean;
-    lost: number;
     fetched: number;
     commandsPerSecond?: number;
     failedPerSecond?: number;
@@ -113,15 +119,17 @@ function groupLeaders(replicas: Replica[], role: string): (string | null)[] {
         highest(words.map(([leaders, ballots]) => ({ id: leaders[group], ballot: ballots[group] })), replicas)?.id ?? null);
 }
 
-function readReplica(entry: State["replicas"][number], before?: Replica): Replica {
+function readReplica(entry: State["replicas"][number], isCutOff: boolean, before?: Replica): Replica {
     const report = entry.silent_ms > silenceMs ? null : entry.report;
     const state = !report ? (entry.silent_ms > silenceMs ? "unreachable" : "connecting")
         : report.reason.startsWith("crashed") ? "crashed" : report.reason.startsWith("disk stalled") ? "stalled" : report.state;
     const grown = (role: string, name: string) => growth(numberOf(report?.roles[role]?.[name]), numberOf(before?.report?.roles[role]?.[name]));
-    const [ballot, catchUp, owns] = [report?.roles.gateway?.ballot, fact(report, "catch_up"), numberOf(fact(report, "owned"))];
+    const [ballot, catchUp, claimed] = [report?.roles.gateway?.ballot, fact(report, "catch_up"), numberOf(fact(report, "owned"))];
+    const owns = isCutOff ? undefined : claimed;
     const countsSteals = fact(report, "steals") !== undefined;
     return {
-        id: entry.id, zone: parseInt(entry.id), address: entry.http_address, report, state, leads: false, isBehind: false, owns,
+        id: entry.id, zone: parseInt(entry.id), address: entry.http_address, report, state, leads: false, isBehind: false, isCutOff, owns,
+        isOwnershipUnknown: isCutOff && claimed !== undefined,
         ballot: ballot && /[1-9]/.test(ballot) ? ballot : undefined,
         executed: numberOf(fact(report, "executed")),
         catchUp: catchUp === "none" ? undefined : catchUp,
@@ -130,10 +138,15 @@ function readReplica(entry: State["replicas"][number], before?: Replica): Replic
         gained: owns === undefined || before?.owns === undefined ? 0 : owns - before.owns,
         countsSteals,
         took: countsSteals ? grown("owners", "steals") : growth(numberOf(fact(report, "steals-per-minute")), before?.stealsPerMinute),
-        lost: countsSteals ? grown("owners", "losses") : growth(before?.owns, owns),
         fetched: grown("learner", "restored"),
         ...readClients(report, before),
     };
+}
+
+/** Whether the other replica claims more keys than this one attributes to it. */
+function doubts({ report }: Replica, { id, owns }: Replica): boolean {
+    const counts = new Map(fact(report, "owners")?.split(" ").map(pair => pair.split("=") as [string, string]));
+    return (owns ?? 0) > (numberOf(counts.get(id)) ?? 0);
 }
 
 function readClients(report: Report | null, before?: Replica):
@@ -214,13 +227,14 @@ function newestEpoch(replicas: Replica[]): View["epoch"] {
 
 /** @param before The view of a moment ago; none after a pause. */
 export function look(state: State, before?: View): View {
+    const cutOff = state.verdict?.cut_off ?? [];
     const replicas = state.replicas.map((entry): Replica => ({
-        ...readReplica(entry, before?.replicas.find(replica => replica.id === entry.id)),
+        ...readReplica(entry, cutOff.includes(entry.id), before?.replicas.find(replica => replica.id === entry.id)),
         unready: state.verdict?.unready?.[entry.id],
     }));
     const groups = groupLeaders(replicas, "groups");
     const aboveName = replicas.map(({ report }) => fact(report, "above")).find(Boolean);
-    const order = replicas.some(replica => replica.owns !== undefined) || before?.order === "owners" ? "owners"
+    const order = replicas.some(replica => replica.owns !== undefined || replica.isOwnershipUnknown) || before?.order === "owners" ? "owners"
         : groups.length > 0 ? "groups" : state.leaderless ? "equal" : "leader";
     const claims = replicas.map(({ report }) => ({ id: report?.roles.gateway?.leader, ballot: report?.roles.gateway?.ballot }));
     const view: View = {
@@ -242,6 +256,7 @@ export function look(state: State, before?: View): View {
     const [most, mostBefore] = [replicas, before?.replicas ?? []].map(all => Math.max(...all.map(replica => replica.executed ?? -Infinity)));
     for (const replica of replicas) {
         replica.role = roleOf(replica, view);
+        replica.isOwnershipDisputed = replicas.some(other => other !== replica && doubts(replica, other) && doubts(other, replica));
         replica.leads = [view.leader?.id, view.above?.id, ...groups].includes(replica.id);
         if (replica.executed !== undefined) {
             replica.lag = most - replica.executed;

@@ -10,8 +10,8 @@ const { Events } = await import(`data:text/javascript,${encodeURIComponent(text)
 /** The events, oldest first, of seconds in which replicas differ so from running ones that do nothing. */
 function told(...seconds) {
     const views = [{}, ...seconds].map(second => ({
-        state: {}, links: [], groups: [],
-        replicas: ["1.1", "2.1"].map(id => ({ id, state: "running", took: 0, lost: 0, fetched: 0, countsSteals: true, ...second[id] })),
+        state: { regions: ["California", "Ohio"] }, links: [], groups: [],
+        replicas: ["1.1", "2.1"].map(id => ({ id, state: "running", took: 0, fetched: 0, countsSteals: true, ...second[id] })),
     }));
     const events = new Events();
     seconds.forEach((_, index) => events.compare(1000 * (index + 1), views[index], views[index + 1]));
@@ -26,5 +26,16 @@ test("moves and catch-ups side by side are one event each, until one of them pau
     const both = { "1.1": { took: 1 }, "2.1": { fetched: 2 } };
 
     assert.deepEqual(told(both, both, {}, { "1.1": { took: 3 } }),
-        ["1 2 keys moved to 1.1", "1 2.1 caught up on 4 keys", "4 3 keys moved to 1.1"]);
+        ["1 2 keys moved to California (1.1)", "1 2.1 caught up on 4 keys", "4 3 keys moved to California (1.1)"]);
+});
+
+test("replicas that fail and return together are one event each time", () => assert.deepEqual(
+    told({ "1.1": { state: "unreachable" }, "2.1": { state: "unreachable" } }, {}),
+    ["1 1.1, 2.1 are not responding", "2 1.1, 2.1 are responding again"]));
+
+test("a move names its key and both regions, and several moves name one of them", () => {
+    const move = key => ({ "1.1": { took: 1, report: { last_move: { key, from: "2.1" } } } });
+
+    assert.deepEqual(told(move("a"), {}), ['1 "a" moved from Ohio (2.1) to California (1.1)']);
+    assert.deepEqual(told(move("a"), move("b")), ['1 2 keys moved to California (1.1), including "b" from Ohio (2.1)']);
 });

@@ -25,6 +25,7 @@ before(async () => {
     await Promise.all([
         dotnet("test", tests, "--filter", "FullyQualifiedName~FilmExportTests.A_run_that_fails"),
         simulate("--transcript", join(folder, "scenario.txt"), "--film", join(folder, "scenario.html")),
+        simulate("--transcript", join(root, "tests/Paxi.Protocols.Tests/Transcripts/wpaxos/2-steal.txt"), "--film", join(folder, "steal.html")),
         simulate("--algorithm", "wpaxos", "--ops", "300", "--faults", "none", "--film", join(folder, "seed.html")),
     ]);
 });
@@ -98,6 +99,20 @@ test("a run opens at its first command, and shows periodic messages only on requ
     await page.reload();
     await page.waitForSelector("#current:not(:empty)");
     assert.deepEqual([await steps(), await page.isChecked("#periodic")], [all, true]);
+});
+
+test("it jumps between the changes of a key's owner", async context => {
+    const page = await show(context, "steal");
+    await page.click("#next-leader");
+    const change = await current(page);
+    assert.match(change, /ms  3\.1 leads/);
+    assert.ok(await page.isDisabled("#previous-leader"));
+    await page.keyboard.press("ArrowRight");
+    await page.keyboard.press("Shift+L");
+    assert.equal(await current(page), change);
+    await page.keyboard.press("End");
+    await current(page);
+    assert.ok(await page.isDisabled("#next-leader"));
 });
 
 test("where a history is not linearizable it jumps to the answer that is impossible", async context => {

@@ -16,6 +16,7 @@ const replica = (page, id, says = "") => page.getByRole("button", { name: new Re
 const event = (page, text) => page.locator(".events li", { hasText: text }).first().waitFor();
 const verdict = (page, text) => page.locator(".verdict", { hasText: text }).waitFor();
 const tile = (page, title, value) => page.locator(".tiles > div", { hasText: title }).locator("dt + dd", { hasText: value });
+const result = (page, text) => page.locator(".faults [role=status]", { hasText: text }).waitFor();
 const row = (page, text) => page.locator(".browser tbody tr", { hasText: text });
 
 async function list(page, prefix, what = "keys") {
@@ -80,6 +81,39 @@ describe("three processes of paxos", options, () => {
         assert.equal(await page.locator(".keys pre").textContent(), markup);
         assert.equal(await page.locator(".keys img, .keys script").count(), 0);
         assert.equal(await (await fetch(`${cluster.http[other]}/${encodeURIComponent(markup)}`)).text(), markup);
+    });
+
+    test("it says which failures the cluster survives, and how many keys it stores", async () => {
+        await verdict(page, "Fault tolerance: any 1 voter, but not a whole zone.");
+        await tile(page, "Stored keys", /^2$/).waitFor();
+    });
+
+    test("an empty value is written only after a question, and differs from an absent one", async () => {
+        const stored = async () => (await fetch(`${cluster.http[own]}/first`)).text();
+        await page.getByLabel("Key", { exact: true }).fill("first");
+        await page.getByLabel("Value", { exact: true }).fill("");
+        await page.getByLabel("Value", { exact: true }).press("Enter");
+        await page.getByRole("alertdialog").waitFor();
+        await page.keyboard.press("Enter");
+        await page.getByRole("alertdialog").waitFor({ state: "detached" });
+        assert.equal(await stored(), "write");
+
+        await button(page, "Set").click();
+        await button(page, "Write an empty value").click();
+        await page.getByText(/set at .* the value is empty/).waitFor();
+        await button(page, "Read").click();
+        await page.getByText(/read at .* the value is empty/).waitFor();
+        await page.getByLabel("Key", { exact: true }).fill("never");
+        await button(page, "Read").click();
+        await page.getByText(/read at .* the key does not exist/).waitFor();
+    });
+
+    test("a shortened value ends with a whole character", async () => {
+        // The escapes make the text longer than its bytes, so the cut falls inside the last character.
+        await put(`${cluster.http[own]}/shortened`, `${"\n".repeat(31)}x😀`);
+        await list(page, "shortened");
+
+        await row(page, "\\nx… (36 bytes)").waitFor();
     });
 
     test("a full store shows in the verdict, the quota and the failed requests until a key is deleted", async () => {
@@ -166,6 +200,27 @@ describe("three processes of paxos", options, () => {
         await event(page, `${other} has caught up`);
     });
 
+    test("Heal ends a crash that the page does not show yet, and says when there is nothing to heal", async () => {
+        await page.locator(".faults select").selectOption("300");
+        await button(page, "Crash").click();
+        await result(page, "Crash: injected");
+        await button(page, "Heal").click();
+        await result(page, `Heal: ended the crash of ${other}`);
+        await replica(page, other, "running").waitFor();
+        await verdict(page, "Healthy");
+
+        await button(page, "Heal").click();
+        await result(page, "Heal: nothing was healed");
+    });
+
+    test("the result of a fault disappears when the fault ends", async () => {
+        await page.locator(".faults select").selectOption("5");
+        await button(page, "Slow by 100 ms").click();
+        await result(page, "for 5 s");
+
+        await page.locator(".faults [role=status]:empty").waitFor({ state: "attached" });
+    });
+
     test("after a SIGKILL of the leader the page shows the new one", async () => {
         // On a busy machine, there may have been an election since the start.
         await eventually(async () => {
@@ -181,6 +236,9 @@ describe("three processes of paxos", options, () => {
         await event(page, new RegExp(`(${own}|${other}) leads with ballot`));
         await verdict(page, new RegExp(`No fault tolerance left: 2 of 3 .* missing: ${leader}`));
         await picture(page, "no-tolerance");
+        await replica(page, leader).click();
+        await button(page, "Heal").click();
+        await result(page, new RegExp(`nothing was healed.* No response from ${leader}`));
         assert.deepEqual({ errors, foreign }, { errors: [], foreign: [] });
     });
 
@@ -188,6 +246,8 @@ describe("three processes of paxos", options, () => {
         await cluster.kill(processes[other]);
 
         await verdict(page, /No quorum: 1 of 3 .* Restart/);
+        await list(page, "list/");
+        await row(page, "may be out of date").first().waitFor();
         await picture(page, "no-quorum");
     });
 
@@ -195,6 +255,8 @@ describe("three processes of paxos", options, () => {
         await page.setViewportSize({ width: 390, height: 800 });
 
         await page.waitForFunction(() => document.documentElement.scrollWidth <= 390);
+        const sizes = await page.$$eval(".ring .node *", labels => labels.map(label => parseFloat(getComputedStyle(label).fontSize)));
+        assert.ok(Math.min(...sizes) >= 11, `${sizes}`);
         await picture(page, "phone");
     });
 
@@ -232,6 +294,42 @@ test("with access control it asks for a token, keeps it for the tab, and gets no
     await list(page, "");
     await page.getByText("Cannot list the keys: tenant lacks the permission read").waitFor();
     assert.equal(await row(page).count(), 0);
+});
+
+test("a region that is cut off shows no stale owner, and both sides list the keys", options, async context => {
+    const cluster = await configure(["1.1", "2.1", "3.1"],
+        `algorithm = wpaxos, journal = memory, admin = on, placement = [{ prefix = "m/", zones = [1], fz = 0 }]`);
+    context.after(() => cluster.stop());
+    await cluster.start(["up", "--regions", "C,O,V"]);
+    for (const key of ["account", "m/local", "zebra"]) await put(`${cluster.http["1.1"]}/${key}`, "100");
+    const [{ page: inside }, { page: outside }] = await Promise.all(["1.1", "3.1"].map(id => open(browser, cluster.http[id], laptop)));
+    context.after(() => Promise.all([inside.close(), outside.close()]));
+    await verdict(inside, "Healthy");
+    await inside.locator(".faults select").selectOption("300");
+    await button(inside, "Cut off California").click();
+    await verdict(inside, /Network partition: 1\.1 is running, but cut off from other voters\. 2 of 3 voters are running and connected; keys/);
+    await put(`${cluster.http["3.1"]}/account`, "90");
+
+    await event(inside, /"account" moved from California \(1\.1\) to/);
+    await inside.locator(".replicas tr", { hasText: /1\.1.*unknown/ }).waitFor();
+    await tile(inside, "Owned keys", /^1$/).waitFor();
+    await list(inside, "");
+    await row(inside, /account100may be out of dateunknown/).waitFor();
+    await row(inside, /m\/local100California/).waitFor();
+    await list(outside, "");
+    await row(outside, /account90(Ohio|Virginia)/).waitFor();
+    assert.deepEqual(await row(outside, "may be out of date").locator("th").allTextContents(), ["m/local"]);
+    assert.equal(await row(outside).count(), 3);
+
+    await button(inside, "Heal all").click();
+    await result(inside, "Heal all: ended the faults of 2 links");
+    await verdict(inside, "Healthy");
+    await outside.getByText("The cluster has changed since this list was read").waitFor();
+
+    // The old owner may not have heard of its loss yet, and then the sum is only an upper bound.
+    await tile(inside, "Owned keys", /^(3|≤ 4)$/).waitFor();
+    assert.equal(await (await fetch(`${cluster.http["1.1"]}/account`)).text(), "90");
+    await tile(inside, "Owned keys", /^3$/).waitFor();
 });
 
 test("with wpaxos it lists owners, rules and locks, and a table of nine replicas fits a laptop", options, async context => {

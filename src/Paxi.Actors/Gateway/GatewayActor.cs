@@ -254,7 +254,7 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
                 Sender.Tell(new OwnerAnswer(_router.Leader, _router.Ballot));
                 break;
             case TrafficReport traffic:
-                Sender.Tell(_replies.WithClients(traffic));
+                Sender.Tell(_replies.WithClients(traffic) with { LastMove = _context.LastMove.Value });
                 break;
             case StatusQuery:
                 Sender.Tell(Status());

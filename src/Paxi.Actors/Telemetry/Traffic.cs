@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Telemetry;
 
@@ -16,7 +17,12 @@ internal sealed record TrafficQuery : INoSerializationVerificationNeeded
 /// <summary>A replica's traffic with its peers and clients.</summary>
 /// <param name="Links">One entry for each peer, sorted by ID.</param>
 /// <param name="Clients">The client traffic; null while the replica's roles are not running.</param>
-internal sealed record TrafficReport(ImmutableArray<LinkTraffic> Links, ClientTraffic? Clients) : INoSerializationVerificationNeeded;
+internal sealed record TrafficReport(ImmutableArray<LinkTraffic> Links, ClientTraffic? Clients)
+    : INoSerializationVerificationNeeded
+{
+    /// <summary>It is not part of the status, which users may read who may not read keys.</summary>
+    public ObjectMove? LastMove { get; init; }
+}
 
 /// <summary>The traffic on the link from a replica to one peer.</summary>
 /// <param name="Peer">The receiving replica.</param>

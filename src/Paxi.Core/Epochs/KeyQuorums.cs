@@ -38,14 +38,13 @@ internal sealed class KeyQuorums
     /// The sets of members that are a quorum for every key in the range. Do not ask the result whether members block
     /// it, because that is true as soon as they block one group.
     /// </summary>
-    public QuorumSystem Covering(KeyRange range)
-    {
-        // The group changes only where a prefix begins or ends.
-        var bounds = Groups.Skip(1).Select(static group => KeyRange.Prefix(group.Prefix))
-            .SelectMany(static keys => new[] { keys.Start, keys.End });
-        return bounds.Where(bound => range.Contains(bound.Span)).Append(range.Start)
-            .Select(bound => Of(bound.Span).Quorums).Distinct().Aggregate(QuorumSystem.Joint);
-    }
+    public QuorumSystem Covering(KeyRange range) => BoundsIn(range).Append(range.Start)
+        .Select(bound => Of(bound.Span).Quorums).Distinct().Aggregate(QuorumSystem.Joint);
+
+    /// <summary>The keys of the range at which a prefix begins or ends, unordered. Only there groups change.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> BoundsIn(KeyRange range) =>
+        Groups.Skip(1).Select(static group => KeyRange.Prefix(group.Prefix))
+            .SelectMany(static keys => new[] { keys.Start, keys.End }).Where(bound => range.Contains(bound.Span));
 
     internal static QuorumSystem QuorumsOf(
         string prefix, Placement? placement, ImmutableArray<ReplicaId> voters,

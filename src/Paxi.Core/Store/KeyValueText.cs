@@ -56,6 +56,6 @@ internal static class KeyValueText
     private static string Quote(ReadOnlySpan<byte> value)
     {
         var text = Encoding.UTF8.GetString(value);
-        return text.Length <= MaxShownLength ? $"\"{text}\"" : $"\"{text[..MaxShownLength]}…\"";
+        return text.Length <= MaxShownLength ? $"\"{text}\"" : $"\"{TextCut.Head(text, MaxShownLength)}…\"";
     }
 }

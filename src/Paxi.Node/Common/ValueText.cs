@@ -46,8 +46,7 @@ internal static class ValueText
         var text = Show(head);
         return text.Length <= max && head.Length == bytes.Length
             ? text
-            : string.Create(
-                CultureInfo.InvariantCulture, $"{text.AsSpan(0, Math.Min(max, text.Length))}… ({bytes.Length} bytes)");
+            : string.Create(CultureInfo.InvariantCulture, $"{TextCut.Head(text, max)}… ({bytes.Length} bytes)");
     }
 
     /// <summary>The same for a string. A binary key appears as in JSON, with escapes like <c>\udcff</c>.</summary>

@@ -58,14 +58,15 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
 
         var scope = quorum.PrefixesAtRisk.Count == 0 ? ""
             : $" for {ValueText.OneOf([.. quorum.PrefixesAtRisk.Select(QuorumCheck.NameOf)])}";
-        var cause = quorum.Critical.Count == 0 ? quorum.Reason
-            : $"{quorum.Reason}. A failure of {ValueText.OneOf([.. quorum.Critical.Select(static id => $"{id}")])} "
+        var risk = quorum.Critical.Count == 0 ? ""
+            : $". A failure of {ValueText.OneOf([.. quorum.Critical.Select(static id => $"{id}")])} "
                 + $"would lose the quorum{scope}";
+        var cause = quorum.Reason + risk;
         return OfFullStore(status) ?? quorum switch
         {
             _ when stalled.Length > 0 => new(Severity.Warning, "Disk stalled", cause, repair),
-            { CutOff.Count: > 0 } =>
-                new(Severity.Warning, "Network partition", $"{partition}. {cause}", "Check the network."),
+            { CutOff.Count: > 0 } => new(Severity.Warning, "Network partition",
+                $"{partition}. {quorum.ReasonWithoutCutOff}{risk}", "Check the network."),
             { HasQuorum: null } => new(Severity.Warning, "Quorum unknown", cause, "Check the state of each replica."),
             _ when status.Leader is null && KnownProtocols.Named(status.Algorithm) is { NeedsLeader: true } =>
                 new(Severity.Warning, "No leader", cause, "If the election does not end, check the replicas' logs."),

@@ -46,6 +46,10 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     public string Summary => IsSplit ? $"partitioned: {Reason}"
         : $"{HasQuorum switch { true => "quorum", false => "no quorum", null => "quorum unknown" }}: {Reason}";
 
+    /// <summary>The reason for a message that has already named the voters that are cut off.</summary>
+    public string ReasonWithoutCutOff =>
+        CutOff.Count == 0 ? Reason : Reason.Replace(ListCutOff(CutOff), "", StringComparison.Ordinal);
+
     /// <summary>How messages refer to the keys of a rule.</summary>
     public static string NameOf(string prefix) =>
         prefix.Length == 0 ? "keys without a rule" : $"keys under \"{ValueText.Escape(prefix)}\"";
@@ -135,8 +139,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         var available = quorum ?? views.FirstOrDefault() ?? [];
         var cutOff = running.Select(static replica => replica.Id).Except(available).ToArray();
         var missing = string.Join(", ", voters.Except(available).Except(cutOff));
-        var count = $"{available.Count} of {voters.Length} voters are running and connected"
-            + (cutOff.Length == 0 ? "" : $"; cut off: {string.Join(", ", cutOff)}")
+        var count = $"{available.Count} of {voters.Length} voters are running and connected{ListCutOff(cutOff)}"
             + (missing.Length == 0 ? "" : $"; missing: {missing}");
         var cutLinks = running
             .SelectMany(from => running.Where(to => IsCut(from, to)).Select(to => (from.Id, to.Id))).ToArray();
@@ -198,6 +201,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         voters.Any(static voter => voter.Parsed.Quota.RefusedBy == WriteLimit.Disk)
             ? []
             : [.. voters.Where(static voter => voter.Parsed.Quota.IsDiskLow).Select(static voter => voter.Id)];
+
+    private static string ListCutOff(IReadOnlyList<ReplicaId> voters) =>
+        voters.Count == 0 ? "" : $"; cut off: {string.Join(", ", voters)}";
 
     private static bool IsCut(ReplicaLine from, ReplicaLine to) => from.Id != to.Id && !Hears(to, from);
 

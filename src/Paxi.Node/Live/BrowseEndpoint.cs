@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Budgets;
@@ -12,7 +14,8 @@ namespace Paxi.Node.Live;
 
 /// <summary>
 /// <c>GET /_paxi/browse?prefix=P&amp;after=K&amp;only=locks</c>: one page of the key browser.
-/// <see cref="Routes.Check"/> has verified that the caller may read the prefix.
+/// <see cref="Routes.Check"/> has verified that the caller may read the prefix. Keys for which this replica reaches no
+/// quorum are read from its own copy, and marked as stale.
 /// </summary>
 internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
 {
@@ -24,6 +27,8 @@ internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(20);
 
     private readonly StoreClient _store = new(send.Invoke, TimeProvider.System);
+
+    public QuorumContact Contact { get; init; } = new();
 
     /// <summary>Without the parameter, the path names a key.</summary>
     public static bool Serves(RestPath path) => path.Segment == "_paxi/browse" && path.Parameter("prefix") is not null;
@@ -54,13 +59,14 @@ internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
         deadline.CancelAfter(s_timeout);
         try
         {
-            var (entries, last) = await ReadAsync(range, after, path.Parameter("only") == "locks", deadline.Token);
+            var page = await ReadAsync(range, after, path.Parameter("only") == "locks", deadline.Token);
             var reader = new KeyRowReader(access, _store, caller, deadline.Token);
-            var rows = await Task.WhenAll(entries.Select(reader.ReadAsync));
+            var rows = await Task.WhenAll(page.Entries.Select(one => reader.ReadAsync(one.Entry, one.IsStale)));
+            var next = page.Last is null ? null : KeyText.ForUrl(page.Last);
             context.Response.Headers.CacheControl = "no-store";
             context.Response.ContentType = "application/json; charset=utf-8";
             await ResponseBody.SendAsync(context, JsonSerializer.SerializeToUtf8Bytes(
-                new { Keys = rows, Next = last is null ? null : KeyText.ForUrl(last) }, JsonSerializerOptions.Web));
+                new { Keys = rows, Next = next, page.IsStale }, JsonSerializerOptions.Web));
         }
         catch (Exception fault) when (fault is PaxiException or OperationCanceledException)
         {
@@ -72,32 +78,50 @@ internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
         }
     }
 
-    /// <returns>The entries, and the key after which the next page starts; null after the last page.</returns>
-    private async Task<(List<StoreEntry> Entries, string? Last)> ReadAsync(
-        KeyRange range, string? after, bool onlyLocks, CancellationToken cancellation)
+    private async Task<Page> ReadAsync(KeyRange range, string? after, bool onlyLocks, CancellationToken cancellation)
     {
-        var entries = new List<StoreEntry>();
-        for (var scans = 0; scans < MaxScans; scans++)
+        var entries = new List<(StoreEntry Entry, bool IsStale)>();
+        var rest = after is null ? range : range.After(after);
+        var isStale = false;
+        for (var scans = 0; scans < MaxScans;)
         {
-            var scan = new Scan(after is null ? range : range.After(after))
+            var (part, isCutOff) = Contact.FirstPart(rest);
+            var scan = new Scan(part)
             {
                 Limit = onlyLocks ? ScanKeys.MaxKeys : PageRows + 1 - entries.Count,
+                Mode = isCutOff ? ReadMode.Any : null,
             };
-            var page = await _store.ScanPageAsync(scan, cancellation);
-            entries.AddRange(page.Entries.Where(entry => !onlyLocks || KeyRowReader.IsLockInUse(entry)));
+            var found = await _store.ScanPageAsync(scan, cancellation);
+            isStale |= isCutOff;
+            entries.AddRange(found.Entries
+                .Where(entry => !onlyLocks || KeyRowReader.IsLockInUse(entry)).Select(entry => (entry, isCutOff)));
             if (entries.Count > PageRows)
             {
-                return (entries[..PageRows], entries[PageRows - 1].Key);
+                return new(entries[..PageRows], entries[PageRows - 1].Entry.Key, isStale);
             }
 
-            if (!page.HasMore)
+            if (found.HasMore)
             {
-                return (entries, null);
+                after = found.Entries[^1].Key;
+                rest = range.After(after);
+                scans++;
             }
-
-            after = page.Entries[^1].Key;
+            else if (part == rest)
+            {
+                return new(entries, null, isStale);
+            }
+            else
+            {
+                // This scan does not count, because the next request can only continue after a key. The placement rules
+                // limit the number of parts.
+                rest = rest with { Start = part.End };
+            }
         }
 
-        return (entries, after);
+        return new(entries, after, isStale);
     }
+
+    /// <param name="Last">The key after which the next page starts; null after the last page.</param>
+    /// <param name="IsStale">Whether a part was read without a quorum, so that keys may also be missing.</param>
+    private sealed record Page(List<(StoreEntry Entry, bool IsStale)> Entries, string? Last, bool IsStale);
 }

@@ -8,7 +8,7 @@ using Paxi.Node.UnversionedApi;
 
 namespace Paxi.Node.Live;
 
-/// <summary>Writes the verdict and the quota usage of <c>/_paxi/state</c>.</summary>
+/// <summary>Writes the verdict, the number of keys and the quota usage of <c>/_paxi/state</c>.</summary>
 /// <param name="settings">The section <c>paxi</c>.</param>
 internal sealed class HealthSummary(ReplicaAccess access, Config settings)
 {
@@ -19,12 +19,17 @@ internal sealed class HealthSummary(ReplicaAccess access, Config settings)
             access.Algorithm,
             [.. reports.Select(static one => one.Replica)],
             [.. reports.Select(one => (Read(one.Replica, one.Report), (string?)null))]);
-        var verdict = ClusterVerdict.Of(status, QuorumCheck.Of(status, settings));
+        var quorum = QuorumCheck.Of(status, settings);
+        var verdict = ClusterVerdict.Of(status, quorum);
         json.WriteStartObject("verdict");
         json.WriteString("severity", verdict.Severity.ToString().ToLowerInvariant());
         json.WriteString("title", verdict.Title);
         json.WriteString("cause", verdict.Cause);
         json.WriteString("advice", verdict.Advice);
+        json.WritePropertyName("tolerance");
+        JsonSerializer.Serialize(json, new ClusterTolerance(status, quorum, settings).Lines());
+        json.WritePropertyName("cut_off");
+        JsonSerializer.Serialize(json, quorum.CutOff.Select(static id => id.ToString()));
         json.WriteStartObject("unready");
         foreach (var replica in status.Replicas)
         {
@@ -36,6 +41,14 @@ internal sealed class HealthSummary(ReplicaAccess access, Config settings)
 
         json.WriteEndObject();
         json.WriteEndObject();
+        json.WriteBoolean("local_reads", settings.GetString("read") == "any");
+        var stored = status.Replicas.Select(static line => line.Parsed)
+            .Max(static one => one.Protocol.StoredObjects ?? one.Protocol.Objects ?? one.Gateway.Keys);
+        if (stored is { } keys)
+        {
+            json.WriteNumber("stored_keys", keys);
+        }
+
         if (ReplicaQuota.Fullest(status) is { } fullest)
         {
             json.WriteStartObject("quota");

@@ -8,6 +8,9 @@ namespace Paxi.Node.Live;
 internal sealed record KeyRow(
     string Key, string Value, string? Owner, int? Zone, string? Rule, KeyRow.Expiry? Ttl, KeyRow.LockState? Lock)
 {
+    /// <summary>Whether it is this replica's own copy, read without a quorum.</summary>
+    public bool IsStale { get; init; }
+
     /// <summary>In seconds. Only protocols with a total order know the remaining time.</summary>
     internal sealed record Expiry(double? Granted, double? Remaining = null);
 

@@ -27,22 +27,31 @@ internal sealed class KeyRowReader(
     public static bool IsLockInUse(StoreEntry entry) =>
         RecordOf(entry)?.IsHeld ?? (entry.Lease != 0 && LockWrites.IsLockKey(entry.Key, entry.Lease));
 
-    public async Task<KeyRow> ReadAsync(StoreEntry entry)
+    /// <param name="isStale">Whether the key has no quorum here, so that its owner and holder are unknown.</param>
+    public async Task<KeyRow> ReadAsync(StoreEntry entry, bool isStale)
     {
         var record = RecordOf(entry);
         var value = ValueText.Show((record?.Value ?? entry.Value).Span, ShownCharacters);
-        var state = record is not null ? (record.IsHeld ? "held" : "released")
-            : IsLockInUse(entry) ? await QueueStateAsync(entry) : null;
+        var state = (record, IsLockInUse(entry)) switch
+        {
+            (null, false) => null,
+            _ when isStale => "unknown",
+            (null, true) => await QueueStateAsync(entry),
+            (_, var isHeld) => isHeld ? "held" : "released",
+        };
         var expiry = record is { IsHeld: true } ? new KeyRow.Expiry(record.TimeToLive.TotalSeconds)
-            : entry.Lease == 0 ? null : await ExpiryAsync(entry.Lease);
+            : entry.Lease == 0 ? null : await ExpiryAsync(entry.Lease, isStale);
         var holder = value.Length > 0 ? value : record is null ? $"lease {entry.Lease:x}" : $"ID {record.Holder:x}";
-        var owner = _hasTotalOrder ? null : await OwnerAsync(entry.Key);
+        var owner = _hasTotalOrder || isStale ? null : await OwnerAsync(entry.Key);
         var rule = access.Epoch()?.Placement?.RuleOf(entry.Key);
         return new KeyRow(
             ValueText.Escape(entry.Key), value, owner?.ToString(),
             owner?.Zone ?? (rule?.Zones is [var only] ? only : (int?)null),
             rule is null ? null : $"{(rule.Prefix is "" ? "default" : ValueText.Escape(rule.Prefix))} ({rule.Terms})",
-            expiry, state is null ? null : new(state, holder));
+            expiry, state is null ? null : new(state, holder))
+        {
+            IsStale = isStale,
+        };
     }
 
     private static LockRecord? RecordOf(StoreEntry entry) =>
@@ -68,11 +77,16 @@ internal sealed class KeyRowReader(
             };
     }
 
-    private async Task<KeyRow.Expiry> ExpiryAsync(long id)
+    private async Task<KeyRow.Expiry> ExpiryAsync(long id, bool isStale)
     {
         if (!_hasTotalOrder)
         {
             return new(KeyLeases.TimeToLiveOf(id).TotalSeconds);
+        }
+
+        if (isStale)
+        {
+            return new(Granted: null);
         }
 
         var get = new GetLease(id);

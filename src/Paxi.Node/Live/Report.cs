@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Telemetry;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Live;
 
@@ -14,6 +15,8 @@ internal static class Report
 {
     /// <summary>A longer report from a peer is ignored.</summary>
     public const int MaxLength = 64 << 10;
+
+    private const int ShownKeyCharacters = 64;
 
     /// <summary>For a replica that answers nothing but <see cref="StatusRequest"/>.</summary>
     public static string Of(ReplicaStatus status, TimeSpan now) => Write(status, now, static _ => { });
@@ -30,6 +33,14 @@ internal static class Report
         if (traffic.Clients is { } clients)
         {
             WriteClients(json, clients);
+        }
+
+        if (traffic.LastMove is { } move)
+        {
+            json.WriteStartObject("last_move");
+            json.WriteString("key", ValueText.Show(move.Key.Span, ShownKeyCharacters));
+            json.WriteString("from", move.From.ToString());
+            json.WriteEndObject();
         }
     });
 

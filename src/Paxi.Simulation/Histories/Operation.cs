@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Paxi.Actors.Store;
 
 namespace Paxi.TestKit.Histories;
 
@@ -122,7 +123,7 @@ public sealed record Operation
         const int shown = 40;
         return value is null ? "absent"
             : value.Length <= shown ? $"\"{Visible(value)}\""
-            : $"\"{Visible(value[..shown])}…\"";
+            : $"\"{Visible(TextCut.Head(value, shown))}…\"";
     }
 
     /// <summary>Escapes control and formatting characters, which keys and values may contain.</summary>

@@ -1,4 +1,5 @@
 using Paxi.Actors.Epochs;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Replicas;
@@ -35,6 +36,26 @@ internal sealed class QuorumContact
     /// <summary>Whether the replica reaches no quorum for some key of the range.</summary>
     public bool IsCutOff(KeyRange range) => _outage is var (keys, reached) && keys.Covering(range) is var quorums
         && !quorums.IsPhase1Quorum(quorums.SetOf(reached));
+
+    /// <summary>The longest beginning of the range in which either all keys or no keys are cut off.</summary>
+    public (KeyRange Range, bool IsCutOff) FirstPart(KeyRange range)
+    {
+        if (_outage is not var (keys, reached))
+        {
+            return (range, false);
+        }
+
+        var isCutOff = IsCutOffAt(new ObjectKey(range.Start.Span));
+        var end = keys.BoundsIn(range).Select(static bound => new ObjectKey(bound.Span))
+            .Where(bound => IsCutOffAt(bound) != isCutOff).Cast<ObjectKey?>().Min();
+        return (end is { } first ? range with { End = first.Bytes } : range, isCutOff);
+
+        bool IsCutOffAt(ObjectKey key)
+        {
+            var quorums = keys.Of(key).Quorums;
+            return !quorums.IsPhase1Quorum(quorums.SetOf(reached));
+        }
+    }
 
     private sealed record Outage(KeyQuorums Quorums, IReadOnlyList<ReplicaId> Reached);
 }

@@ -260,6 +260,9 @@ public sealed record ReplicaContext
     /// </summary>
     internal void ReportOwnedKeys(int count) => Contact.OwnsNoKeys = count == 0;
 
+    /// <summary>The object that this replica took over last, for the live page. The copies share it.</summary>
+    internal StrongBox<ObjectMove?> LastMove { get; } = new();
+
     /// <summary>
     /// The last time at which the given replica only had to catch up to become a voter. Null unless the local replica
     /// has coordinated that membership change.

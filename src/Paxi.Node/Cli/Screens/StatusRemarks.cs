@@ -1,8 +1,5 @@
 using System.Text.Json;
-using Paxi.Actors;
 using Paxi.Actors.Administration;
-using Paxi.Actors.Configuration;
-using Paxi.Actors.Replicas;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
@@ -11,19 +8,9 @@ namespace Paxi.Node.Cli;
 /// <summary>The part of <c>status</c> about the fault tolerance, settings and releases of the cluster.</summary>
 internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings)
 {
-    /// <summary>With two zones, the writes of fz = 1 need both.</summary>
-    private const int ZonesForFz1 = 3;
-
     /// <summary>It uses the voters' settings, because a client's file may lack the quorums.</summary>
-    private readonly QuorumCheck? _quorum =
-        settings.Newest is { } running ? QuorumCheck.Of(status, running.Section) : null;
-
-    private IReadOnlyList<ReplicaId> Voters => status.NewestEpoch?.Epoch.Voters ?? [];
-
-    private FaultTolerance[] Tolerance => field ??= _quorum?.FindTolerance() ?? [];
-
-    private IrreplaceableZones? Irreplaceable => KnownProtocols.Named(status.Algorithm) is { } protocol
-        ? IrreplaceableZones.Find(protocol, Voters, Tolerance)
+    private readonly ClusterTolerance? _tolerance = settings.Newest is { } running
+        ? new(status, QuorumCheck.Of(status, running.Section), running.Section)
         : null;
 
     public void Print(CliContext context)
@@ -36,14 +23,14 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
 
     public void WriteJson(Utf8JsonWriter json)
     {
-        if (Tolerance is [_, ..] rules)
+        if (_tolerance?.Rules is [_, ..] rules)
         {
             json.WritePropertyName("fault_tolerance");
             JsonSerializer.Serialize(json, rules.Select(
                 static rule => new { prefix = rule.Prefix, zones = rule.Zones.Count, voters = rule.Voters.Count }));
         }
 
-        if (Irreplaceable is { } irreplaceable)
+        if (_tolerance?.Irreplaceable is { } irreplaceable)
         {
             json.WritePropertyName("irreplaceable_zones");
             JsonSerializer.Serialize(json, irreplaceable.Zones);
@@ -63,27 +50,7 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
         }
     }
 
-    private IEnumerable<string> ToleranceLines()
-    {
-        if (Tolerance is not [_, ..] rules)
-        {
-            yield break;
-        }
-
-        var title = _quorum is { Missing: [], CutLinks: [] } ? "Fault tolerance" : "Remaining fault tolerance";
-        foreach (var alike in rules.GroupBy(static rule => rule.Description))
-        {
-            var advice = alike.Contains(rules[^1]) && CanRaiseZoneFaults()
-                ? " To survive a zone's failure, put grid.fz = 1 in a file, and run `paxi placement apply FILE`."
-                : "";
-            yield return $"{title}{QuorumCheck.Scope(alike, rules)}: {alike.Key}.{advice}";
-        }
-
-        if (Irreplaceable is { } irreplaceable)
-        {
-            yield return $"However, {irreplaceable.Warning}.";
-        }
-    }
+    private IEnumerable<string> ToleranceLines() => _tolerance?.Lines() ?? [];
 
     private IEnumerable<string> ReleaseLines()
     {
@@ -108,16 +75,6 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
     private IEnumerable<string> ClaimLines() => settings.IdClaims.Select(static claim =>
         $"Duplicate ID: a node at {ValueText.Escape(claim.Node.ToString())} has recently tried to start as "
         + $"{claim.Id}, which is running. Stop that node and disable its service, or give it another ID.");
-
-    private bool CanRaiseZoneFaults()
-    {
-        var section = settings.Newest!.Section;
-        var zoneFaults =
-            status.NewestEpoch?.Status?.Placement?.Fz ?? PlacementSettings.ZoneFaultsWithoutPlacement(section);
-        return KnownProtocols.Named(status.Algorithm) is { Promises.PlacementRules: true }
-            && !section.GetBoolean("grid.rows") && zoneFaults == 0
-            && Voters.DistinctBy(static voter => voter.Zone).Count() >= ZonesForFz1;
-    }
 
     private IEnumerable<string> SettingsLines()
     {

@@ -31,7 +31,7 @@ internal sealed class Subjects
     private readonly Dictionary<(int From, int To, string Exchange), Subject> _exchanges = [];
 
     public static string Shorten(string text, int max = MaxTextLength) =>
-        text.Length <= max ? text : $"{text[..max]}…";
+        text.Length <= max ? text : $"{TextCut.Head(text, max)}…";
 
     /// <summary>Returns a batch's subject. Its text is empty until the batch's content has been seen.</summary>
     public Subject Of(BatchView view)

@@ -43,16 +43,18 @@ internal sealed class RouterCounts(ReplicaId self)
     public long Refused { get; set; }
 
     /// <param name="before">The highest ballot that was known when this replica chose its own.</param>
-    public void CountWon(Ballot before, TimeSpan now)
+    /// <returns>Whether it was a steal.</returns>
+    public bool CountWon(Ballot before, TimeSpan now)
     {
         if (before.IsZero || before.Owner == self)
         {
             FirstTouches.Add();
-            return;
+            return false;
         }
 
         Steals.Add();
         RecentSteals.Add(now);
+        return true;
     }
 
     public void ShowOwned(int owned)

@@ -1,4 +1,5 @@
 using Paxi.Actors;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -86,7 +87,11 @@ internal sealed class OwnershipChanges(
         }
 
         WindowOf(owner).End(owner, isWon: true);
-        router.Counts.CountWon(won.Before, router.Now);
+        if (router.Counts.CountWon(won.Before, router.Now))
+        {
+            router.Replica.LastMove.Value = new ObjectMove(won.Object, won.Before.Owner);
+        }
+
         if (!won.Before.IsZero && router.Quorums.IndexOf(won.Before.Owner) < 0)
         {
             router.Counts.Inherited.Add();
