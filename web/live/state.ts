@@ -12,6 +12,8 @@ export interface State {
         severity: "healthy" | "warning" | "critical"; title: string; cause: string; advice: string;
         /** The further failures that the cluster survives, in the sentences of `paxi status`. */
         tolerance: string[];
+        /** Whether some keys have no quorum among the replicas that respond. */
+        lacks_quorum: boolean;
         /** The running voters that are not connected to the largest group. */
         cut_off: string[];
         /** Why a running replica fails its health check, by its ID. */

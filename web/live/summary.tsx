@@ -17,7 +17,7 @@ function orderOf({ order, leader, groups, replicas, above, state }: View): Tile 
             const owned = sum(replicas.map(replica => replica.owns));
             const isDisputed = replicas.some(replica => replica.isOwnershipDisputed);
             const note = replicas.some(replica => replica.isOwnershipUnknown) ? "on the connected side"
-                : isDisputed ? "some may count twice"
+                : isDisputed ? "some may have moved"
                 : owned === 0 && state.stored_keys ? "until a key is used"
                 : `${plural(sum(replicas.map(replica => replica.stealsPerMinute)) ?? 0, "move")} per minute`;
             return ["Owned keys", atMost(count(owned), isDisputed), above ? `${note}; ${above.name} ${above.id ?? "none"}` : note];

@@ -256,7 +256,9 @@ export function look(state: State, before?: View): View {
     const [most, mostBefore] = [replicas, before?.replicas ?? []].map(all => Math.max(...all.map(replica => replica.executed ?? -Infinity)));
     for (const replica of replicas) {
         replica.role = roleOf(replica, view);
-        replica.isOwnershipDisputed = replicas.some(other => other !== replica && doubts(replica, other) && doubts(other, replica));
+        // Without a quorum here, the silent replicas may have one, and take keys.
+        replica.isOwnershipDisputed = (state.verdict?.lacks_quorum && replica.owns !== undefined && replica.owns > 0)
+            || replicas.some(other => other !== replica && doubts(replica, other) && doubts(other, replica));
         replica.leads = [view.leader?.id, view.above?.id, ...groups].includes(replica.id);
         if (replica.executed !== undefined) {
             replica.lag = most - replica.executed;

@@ -330,6 +330,10 @@ test("a region that is cut off shows no stale owner, and both sides list the key
     await tile(inside, "Owned keys", /^(3|≤ 4)$/).waitFor();
     assert.equal(await (await fetch(`${cluster.http["1.1"]}/account`)).text(), "90");
     await tile(inside, "Owned keys", /^3$/).waitFor();
+
+    // Seen from 1.1, a real partition looks like a failure of the others.
+    await Promise.all(["2.1", "3.1"].map(id => fetch(`${cluster.http[id]}/crash?t=300`, { method: "POST" })));
+    await tile(inside, "Owned keys", /^≤ [23]$/).waitFor();
 });
 
 test("with wpaxos it lists owners, rules and locks, and a table of nine replicas fits a laptop", options, async context => {

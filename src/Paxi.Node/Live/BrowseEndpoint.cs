@@ -26,6 +26,9 @@ internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(20);
 
+    /// <summary>Leaves the request time to read the replica's own copy instead.</summary>
+    private static readonly TimeSpan s_scanTimeout = s_timeout / 2;
+
     private readonly StoreClient _store = new(send.Invoke, TimeProvider.System);
 
     public QuorumContact Contact { get; init; } = new();
@@ -90,8 +93,19 @@ internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
             {
                 Limit = onlyLocks ? ScanKeys.MaxKeys : PageRows + 1 - entries.Count,
                 Mode = isCutOff ? ReadMode.Any : null,
+                Timeout = s_scanTimeout,
             };
-            var found = await _store.ScanPageAsync(scan, cancellation);
+            ScanResult found;
+            try
+            {
+                found = await _store.ScanPageAsync(scan, cancellation);
+            }
+            catch (PaxiException) when (!isCutOff && Contact.IsCutOff(part))
+            {
+                // The replica has noticed the loss of the quorum only during the scan.
+                continue;
+            }
+
             isStale |= isCutOff;
             entries.AddRange(found.Entries
                 .Where(entry => !onlyLocks || KeyRowReader.IsLockInUse(entry)).Select(entry => (entry, isCutOff)));

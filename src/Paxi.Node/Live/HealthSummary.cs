@@ -28,6 +28,7 @@ internal sealed class HealthSummary(ReplicaAccess access, Config settings)
         json.WriteString("advice", verdict.Advice);
         json.WritePropertyName("tolerance");
         JsonSerializer.Serialize(json, new ClusterTolerance(status, quorum, settings).Lines());
+        json.WriteBoolean("lacks_quorum", quorum is { HasQuorum: false, IsSplit: false });
         json.WritePropertyName("cut_off");
         JsonSerializer.Serialize(json, quorum.CutOff.Select(static id => id.ToString()));
         json.WriteStartObject("unready");
