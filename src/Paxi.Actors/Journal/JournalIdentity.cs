@@ -16,6 +16,9 @@ internal sealed record JournalIdentity(ReplicaId Replica, string Algorithm, stri
 
     private const string Header = "paxi-journal";
 
+    /// <summary>Whether the protocol supports placement rules. It is not stored.</summary>
+    internal bool HasPlacementRules { get; init; }
+
     /// <summary>The value of <c>grid.fz</c>; null if the settings have none.</summary>
     internal int? ZoneFaults =>
         int.TryParse(Pairs(Settings).GetValueOrDefault("grid.fz"), CultureInfo.InvariantCulture, out var number)
@@ -31,7 +34,7 @@ internal sealed record JournalIdentity(ReplicaId Replica, string Algorithm, stri
         + (Settings.Length > 0 ? $" {Settings}\n" : "\n");
 
     /// <summary>Whether a placement in the journal's epoch replaces the setting.</summary>
-    internal bool IsPlacementSetting(string key) => Algorithm == "wpaxos" && key is "grid.fz" or "grid.fn";
+    internal bool IsPlacementSetting(string key) => HasPlacementRules && key is "grid.fz" or "grid.fn";
 
     /// <summary>Lists the settings that differ from those of another identity, with both values.</summary>
     internal IEnumerable<(string Key, string Here, string There)> Differences(JournalIdentity other)

@@ -44,7 +44,12 @@ internal sealed class AdminRequests(
                 actor.Sender.Tell(EpochView.Of(epoch));
                 break;
             case PlacementRequest:
-                actor.Sender.Tell(new PlacementAnswer(epoch) { RaisesExistingKeys = true });
+                actor.Sender.Tell(new PlacementAnswer(epoch)
+                {
+                    RaisesExistingKeys = true,
+                    StoresFloors = protocol.Promises.ErasesKeys,
+                    HasPlacementRules = protocol.Promises.PlacementRules,
+                });
                 break;
             case ChangeMembers or FinishUpgrade or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message, phase, epoch);

@@ -19,19 +19,15 @@ internal static class ProtocolQuorums
                 + "placement rules would replace them with the grid; derive it from WPaxosVariant instead");
         }
 
-        return quorums;
+        return protocol.Promises.Linearizable && quorums.FindFault() is { } fault
+            ? throw new QuorumException(fault)
+            : quorums;
     }
 
     /// <summary>Refuses the quorums that are only for the simulator.</summary>
     /// <exception cref="ArgumentException">The message is one line for the user.</exception>
     public static void RequireSafe(IProtocol protocol, QuorumSystem quorums)
     {
-        if (protocol.Promises.Linearizable && quorums.FindDisjoint() is { } example)
-        {
-            throw new ArgumentException(
-                $"{protocol.Name} could lose acknowledged writes, so it runs only in the simulator: {example}");
-        }
-
         // These quorums may intersect now, but nothing would check them in a membership change.
         if (quorums is RuleQuorumSystem { IsUnsafe: true })
         {

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Quorums;
 /// </summary>
 public abstract class QuorumSystem
 {
-    /// <summary>The most members for which <see cref="FindDisjoint"/> tries every set.</summary>
+    /// <summary>The most members for which <see cref="FindFault"/> tries every set.</summary>
     internal const int MaxSearchedMembers = 16;
 
     /// <exception cref="ArgumentException">There are no members, more than 64, or one is named twice.</exception>
@@ -40,10 +40,16 @@ public abstract class QuorumSystem
     /// <summary>The member's bit in a <see cref="VoteSet"/>, or -1 when the replica is not a member.</summary>
     public int IndexOf(ReplicaId id) => Math.Max(-1, Members.BinarySearch(id));
 
-    /// <summary>Whether these votes are a phase-1 quorum. Bits that belong to no member are ignored.</summary>
+    /// <summary>
+    /// Whether these votes are a phase-1 quorum. A quorum must remain one when votes are added. Bits that belong to no
+    /// member are ignored.
+    /// </summary>
     public abstract bool IsPhase1Quorum(VoteSet votes);
 
-    /// <summary>Whether these votes are a phase-2 quorum. Bits that belong to no member are ignored.</summary>
+    /// <summary>
+    /// Whether these votes are a phase-2 quorum. A quorum must remain one when votes are added. Bits that belong to no
+    /// member are ignored.
+    /// </summary>
     public abstract bool IsPhase2Quorum(VoteSet votes);
 
     /// <summary>Whether these replicas include a quorum of each phase. Non-members are ignored.</summary>
@@ -151,18 +157,35 @@ public abstract class QuorumSystem
     internal virtual bool HasRulesOf(QuorumSystem other) => false;
 
     /// <summary>
-    /// Describes a phase-1 and a phase-2 quorum without a common member. It returns null if there are none, and for a
-    /// derived class with more than <see cref="MaxSearchedMembers"/> members.
+    /// Describes a quorum that an added member invalidates, or a phase-1 and a phase-2 quorum without a common member.
+    /// It returns null if there are none, and for more than <see cref="MaxSearchedMembers"/> members.
     /// </summary>
-    internal virtual string? FindDisjoint()
+    internal virtual string? FindFault()
     {
-        for (var bits = 0UL; Members.Length <= MaxSearchedMembers && bits <= Everyone.Bits; bits++)
+        if (Members.Length > MaxSearchedMembers)
         {
-            var first = new VoteSet(bits);
-            var second = Everyone.Except(first);
-            if (IsPhase1Quorum(first) && IsPhase2Quorum(second))
+            return null;
+        }
+
+        VoteSet[] sets = [.. Enumerable.Range(0, 1 << Members.Length).Select(static bits => new VoteSet((ulong)bits))];
+        var (phase1, phase2) = (Array.ConvertAll(sets, IsPhase1Quorum), Array.ConvertAll(sets, IsPhase2Quorum));
+        foreach (var set in sets)
+        {
+            // This finds all disjoint quorums, because the supersets of a quorum must be quorums too.
+            var rest = Everyone.Except(set);
+            if (phase1[set.Bits] && phase2[rest.Bits])
             {
-                return $"the quorums ({Name}) do not intersect: {Show(first)} and {Show(second)}";
+                return $"the quorums ({Name}) do not intersect: {Show(set)} and {Show(rest)}";
+            }
+
+            foreach (var member in rest)
+            {
+                var larger = set.With(member);
+                if ((phase1[set.Bits] && !phase1[larger.Bits]) || (phase2[set.Bits] && !phase2[larger.Bits]))
+                {
+                    return $"the quorums ({Name}) accept {Show(set)} but not {Show(larger)}; "
+                        + "a quorum must remain one when votes are added";
+                }
             }
         }
 

@@ -10,7 +10,6 @@ internal sealed class RuleQuorumSystem : QuorumSystem
     private readonly Threshold _phase2;
     private readonly VoteSet[] _smallestPhase1;
     private readonly VoteSet[] _smallestPhase2;
-    private readonly string? _disjoint;
 
     public RuleQuorumSystem(IEnumerable<ReplicaId> members, QuorumRule phase1, QuorumRule phase2, bool isUnsafe = false)
         : base(members)
@@ -19,16 +18,11 @@ internal sealed class RuleQuorumSystem : QuorumSystem
         _grid = new MemberGrid(Members);
         _phase1 = phase1.Bind(_grid);
         _phase2 = phase2.Bind(_grid);
-        if (QuorumIntersection.FindDisjoint(_grid, _phase1, _phase2) is var (first, second))
+        if (!isUnsafe && QuorumIntersection.FindDisjoint(_grid, _phase1, _phase2) is var (first, second))
         {
             var advice = _phase1.CountsZones || _phase2.CountsZones ? "" : $"; q1 + q2 must exceed {Members.Length}";
-            _disjoint = $"{phase1} and {phase2} of {Members.Length} replicas do not intersect: " +
-                $"{_grid.Show(first)} and {_grid.Show(second)}{advice}";
-        }
-
-        if (_disjoint is not null && !isUnsafe)
-        {
-            throw new QuorumException(_disjoint);
+            throw new QuorumException($"{phase1} and {phase2} of {Members.Length} replicas do not intersect: " +
+                $"{_grid.Show(first)} and {_grid.Show(second)}{advice}");
         }
 
         Name = $"phase 1: {phase1}; phase 2: {phase2}";
@@ -41,6 +35,9 @@ internal sealed class RuleQuorumSystem : QuorumSystem
     /// <summary>Whether it comes from <see cref="QuorumSystem.Unsafe"/>.</summary>
     public bool IsUnsafe { get; }
 
+    /// <summary>Whether it stands for <c>grid.fz = auto</c>, which differs from every fixed fz.</summary>
+    public bool IsAutomatic { get; init; }
+
     public override bool IsPhase1Quorum(VoteSet votes) => _phase1.IsMet(_grid, votes.Bits);
 
     public override bool IsPhase2Quorum(VoteSet votes) => _phase2.IsMet(_grid, votes.Bits);
@@ -49,9 +46,11 @@ internal sealed class RuleQuorumSystem : QuorumSystem
 
     public override VoteSet SmallestPhase2(int self) => _smallestPhase2[self];
 
-    internal override bool HasRulesOf(QuorumSystem other) => other is RuleQuorumSystem && Name == other.Name;
+    internal override bool HasRulesOf(QuorumSystem other) =>
+        other is RuleQuorumSystem rules && Name == rules.Name && IsAutomatic == rules.IsAutomatic;
 
-    internal override string? FindDisjoint() => _disjoint;
+    /// <summary>The constructor has checked the rules, unless they may be unsafe.</summary>
+    internal override string? FindFault() => null;
 
     private VoteSet[] Smallest(Threshold rule)
     {

@@ -32,13 +32,13 @@ internal sealed class RemoteAdmin(AdminConnection connection, TimeSpan timeout, 
 
     public Task<PlacementAnswer> ReadEpochAsync() => AskAsync<PlacementAnswer>(AdminOperation.ReadEpoch);
 
-    /// <summary>For a custom protocol that is not loaded here, the epoch shows whether it has floors.</summary>
+    /// <summary>For a custom protocol that is not loaded here, the replica says whether it has floors.</summary>
     public async Task<FloorsStatus> ReadFloorsAsync()
     {
         var promises = KnownProtocols.Named(Settings.Algorithm)?.Promises;
         var answer = promises is { ErasesKeys: false } ? null : await ReadEpochAsync();
-        return answer is not null && (promises is not null || RaiseFloors.IsPossibleIn(answer.Epoch))
-            ? FloorsStatus.Of(Info.From, answer, Settings.Section, promises is { PlacementRules: true })
+        return answer is not null && (promises is not null || answer.StoresFloors)
+            ? FloorsStatus.Of(Info.From, answer, Settings.Section, promises?.PlacementRules ?? answer.HasPlacementRules)
             : throw AdminException.Reported(AdminOutcome.Refused, $"{Settings.Algorithm} stores no floors");
     }
 
@@ -95,8 +95,11 @@ internal sealed class RemoteAdmin(AdminConnection connection, TimeSpan timeout, 
         };
     }
 
-    private async Task<Epoch> ReadPlacedEpochAsync() =>
-        PlacementStatus.FindUnsupported(Settings.Algorithm, Settings.Section) is { } reason
+    private async Task<Epoch> ReadPlacedEpochAsync()
+    {
+        var answer = KnownProtocols.Named(Settings.Algorithm) is null ? await ReadEpochAsync() : null;
+        return PlacementStatus.FindUnsupported(Settings.Algorithm, Settings.Section, answer) is { } reason
             ? throw AdminException.Reported(AdminOutcome.Refused, reason)
-            : (await ReadEpochAsync()).Epoch;
+            : (answer ?? await ReadEpochAsync()).Epoch;
+    }
 }

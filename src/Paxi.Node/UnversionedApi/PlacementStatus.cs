@@ -76,14 +76,10 @@ internal sealed record PlacementStatus(
         JsonSerializer.SerializeToUtf8Bytes(new { ClusterId, Current, Next }, PlacementDocument.Json)));
 
     /// <summary>Why the cluster can have no placement rules; null if it can.</summary>
-    public static string? FindUnsupported(string algorithm, Config settings)
+    /// <param name="answer">A replica's answer, which decides for a protocol that is not loaded here.</param>
+    public static string? FindUnsupported(string algorithm, Config settings, PlacementAnswer? answer = null)
     {
-        if (KnownProtocols.Named(algorithm) is not { } protocol)
-        {
-            return $"the cluster runs the custom protocol {algorithm}, whose placement this command cannot manage";
-        }
-
-        if (!protocol.Promises.PlacementRules)
+        if (!(KnownProtocols.Named(algorithm)?.Promises.PlacementRules ?? answer is { HasPlacementRules: true }))
         {
             return $"the cluster runs {algorithm}, which has no placement rules; they need algorithm = wpaxos";
         }

@@ -65,19 +65,14 @@ public abstract class ProtocolVariant : IProtocol
                 + $"{string.Join(", ", members)}, but they have {string.Join(", ", quorums.Members)}");
         }
 
-        // A system of rules has checked itself when it was created.
-        if (quorums is RuleQuorumSystem)
-        {
-            return quorums;
-        }
-
-        if (members.Length > QuorumSystem.MaxSearchedMembers)
+        // A system of rules has checked itself when it was created. The replica searches any other for faults.
+        if (quorums is not RuleQuorumSystem && members.Length > QuorumSystem.MaxSearchedMembers)
         {
             throw new QuorumException($"the quorums of {Name} cannot be checked for more than "
                 + $"{QuorumSystem.MaxSearchedMembers} voters; use fewer, or build them with QuorumSystem.Of");
         }
 
-        return quorums.FindDisjoint() is { } example ? throw new QuorumException(example) : quorums;
+        return quorums;
     }
 
     bool IProtocol.KeepsClients(Config settings) => _protocol.KeepsClients(settings);

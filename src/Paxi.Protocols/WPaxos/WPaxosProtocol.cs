@@ -146,7 +146,12 @@ internal sealed class WPaxosProtocol : IProtocol
     {
         var options = WPaxosOptions.Create(context.Settings);
         _ = StealPolicies.Find(options.Policy, options.Threshold);
-        _ = StealPolicy?.Invoke(context.Settings);
+        if (StealPolicy is { } create && create(context.Settings) is null)
+        {
+            throw new ArgumentException(
+                $"the function stealPolicy of {Name} returned null; return a policy, or omit the function");
+        }
+
         _ = Map(context, options);
         ProtocolCheck.RequireObjects(this, context);
     }

@@ -37,9 +37,17 @@ internal static class PlacementSettings
 
     /// <summary>The quorums that the settings under <c>grid</c> give these voters.</summary>
     /// <exception cref="ArgumentException">The voters cannot satisfy the settings.</exception>
-    public static QuorumSystem GridQuorums(IEnumerable<ReplicaId> voters, Config paxi) => paxi.GetBoolean("grid.rows")
-        ? QuorumSystem.Grid(voters)
-        : QuorumSystem.FlexibleGrid(voters, ZoneFaultsWithoutPlacement(paxi), NodeFaults(paxi));
+    public static QuorumSystem GridQuorums(IEnumerable<ReplicaId> voters, Config paxi)
+    {
+        if (paxi.GetBoolean("grid.rows"))
+        {
+            return QuorumSystem.Grid(voters);
+        }
+
+        var (fz, fn) = (ZoneFaultsWithoutPlacement(paxi), NodeFaults(paxi));
+        var (phase1, phase2) = (QuorumRule.FlexibleGridPhase1(fz, fn), QuorumRule.FlexibleGridPhase2(fz, fn));
+        return new RuleQuorumSystem(voters, phase1, phase2) { IsAutomatic = ZoneFaults(paxi) is null };
+    }
 
     /// <exception cref="ArgumentException">A rule is invalid. The message is one line for the user.</exception>
     public static Placement Read(Config paxi)

@@ -46,11 +46,13 @@ public sealed class UnansweredProbeTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("import")]
-    [InlineData("restore")]
-    public async Task Nothing_is_written_unless_wpaxos_can_raise_its_floors(string verb)
+    [InlineData("import", "wpaxos")]
+    [InlineData("restore", "wpaxos")]
+    [InlineData("restore", "variant")]
+    public async Task Nothing_is_written_unless_wpaxos_can_raise_its_floors(string verb, string name)
     {
         await using var replica = await StartAsync("wpaxos", static _ => false);
+        Cluster.Algorithm = name;
 
         var run = await RunAsync(verb, FileWith("k", "v"));
 
@@ -86,11 +88,13 @@ public sealed class UnansweredProbeTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("backup")]
-    [InlineData("export")]
-    public async Task No_file_is_saved_without_the_floors_of_wpaxos(string verb)
+    [InlineData("backup", "wpaxos")]
+    [InlineData("export", "wpaxos")]
+    [InlineData("backup", "variant")]
+    public async Task No_file_is_saved_without_the_floors_of_wpaxos(string verb, string name)
     {
         await using var replica = await StartAsync("wpaxos", static _ => false);
+        Cluster.Algorithm = name;
         await replica.Client.SetAsync("k", "v");
         Cluster.Replica = static (_, _) => null;
         var file = Write("file", "earlier");

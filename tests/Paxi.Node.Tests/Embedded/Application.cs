@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Replicas;
 using Paxi.Protocols;
 using Paxi.TestKit.Ports;
 
@@ -20,6 +21,9 @@ internal sealed class Application(int nodes) : IAsyncDisposable
     public string Name { get; init; } = "shop";
 
     public string Protocol { get; init; } = "paxos";
+
+    /// <summary>Replaces <see cref="Protocol"/> with one that the command does not know.</summary>
+    public IProtocol? Custom { get; init; }
 
     /// <summary>The content of the section <c>paxi</c>.</summary>
     public string Settings { get; init; } = "";
@@ -62,7 +66,7 @@ internal sealed class Application(int nodes) : IAsyncDisposable
                 {
                     Self = id,
                     Addresses = Addresses,
-                    Protocol = ProtocolList.Find(Protocol),
+                    Protocol = Custom ?? ProtocolList.Find(Protocol),
                     UsePaxiTransport = !UsesDotNetty,
                     Tls = Tls,
                     Settings = ConfigurationFactory.ParseString($"journal = memory, client.timeout = 60s\n{Settings}"),

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Akka.Actor;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
@@ -5,6 +6,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Gateway;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Actors.Tests.Security;
@@ -14,6 +16,7 @@ using Paxi.Node.HttpCommon;
 using Paxi.Node.Tests.Cli;
 using Paxi.Node.UnversionedApi;
 using Paxi.Protocols;
+using Paxi.Protocols.Variants;
 using Paxi.Tests;
 using Xunit;
 
@@ -79,6 +82,31 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
 
         await ExpectAsync(0, ": 1.1, 2.1\n", $"members --at {shop.At}");
         Assert.Equal("tea", (await shop.Client.SendAsync(new Get("a&b"))).Text);
+    }
+
+    [Fact]
+    public async Task A_variant_of_wpaxos_has_its_placement_and_floors()
+    {
+        await using var shop = new Application(1) { Custom = new Variant() };
+        await shop.StartAsync();
+        await SetAsync(shop, "cart", "tea");
+        var rules = Write("rules.hocon", "placement = [{ prefix = \"ca/\", zones = [1], fz = 0 }]");
+        var file = Write("file", BackupOriginTests.Sample);
+
+        await ExpectAsync(0, "ca/", $"placement apply {rules} --at {shop.At}");
+        await ExpectAsync(1, "paxi bump-revision", $"import {file} --at {shop.At}");
+        await ExpectAsync(0, "whole transactions", $"backup {PathOf("keys")} --at {shop.At}");
+    }
+
+    [Fact]
+    public async Task Another_custom_protocol_needs_no_floors()
+    {
+        await using var shop = new Application(1) { Custom = DispatchProxy.Create<IProtocol, RenamedM2Paxos>() };
+        await shop.StartAsync();
+
+        await ExpectAsync(0, "restored 2", $"restore {Write("file", BackupOriginTests.Sample)} --at {shop.At}");
+        await ExpectAsync(0, "saved 2", $"backup {PathOf("keys")} --consistency per-key --at {shop.At}");
+        await ExpectAsync(1, "has no placement rules", $"placement --at {shop.At}");
     }
 
     [Fact]
@@ -400,6 +428,14 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
             $"paxi {line} ended with {ran.Status}:\n{ran.Out}{ran.Error}");
         return ran;
     }
+
+    public class RenamedM2Paxos : DispatchProxy
+    {
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            targetMethod!.Name == "get_Name" ? "renamed" : targetMethod.Invoke(ProtocolList.Find("m2paxos"), args);
+    }
+
+    private sealed class Variant() : WPaxosVariant("variant");
 
     /// <summary>Stands for an actor on another machine. It receives in this process, so nothing is connected.</summary>
     private sealed class Mailbox(ActorSystem system) : MinimalActorRef

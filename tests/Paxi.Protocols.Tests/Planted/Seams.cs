@@ -178,4 +178,6 @@ internal sealed class UncheckedQuorums(QuorumSystem right, Func<VoteSet, bool>? 
     public override VoteSet SmallestPhase2(int self) => right.SmallestPhase2(self);
 
     internal override bool HasRulesOf(QuorumSystem other) => right.HasRulesOf(other);
+
+    internal override string? FindFault() => null;
 }

@@ -5,6 +5,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -110,7 +111,7 @@ public sealed class VariantTests
         Assert.Contains("do not intersect: {1.1} and {2.1}", Refusal(new OwnPaxos(
             static members => QuorumSystem.Flexible(members, 1, 1))), StringComparison.Ordinal);
         Assert.Contains("do not intersect: {1.1} and {2.1, 3.1}", Refusal(new OwnWPaxos(
-            static members => new AnyReplica(members))), StringComparison.Ordinal);
+            static members => new Counted(members, static count => count >= 1))), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -119,8 +120,89 @@ public sealed class VariantTests
         StringComparison.Ordinal);
 
     [Fact]
+    public void A_quorum_that_another_vote_invalidates_is_refused()
+    {
+        var protocol = new OwnPaxos(static members => new Counted(members, static count => count == 2));
+
+        var refusal = Assert.ThrowsAny<ArgumentException>(
+            () => new SimulatedCluster(protocol, new ClusterOptions { Zones = 1, Nodes = 5 }));
+
+        Assert.Contains("accept {1.1, 1.2} but not {1.1, 1.2, 1.3}", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_quorums_of_a_wrapper_are_checked_in_a_membership_change()
+    {
+        using var cluster = Start(Wrap("paxos", static members => new Counted(members, static count => count >= 2)));
+        cluster.StartSpares();
+        cluster.World.Advance(TimeSpan.FromSeconds(2));
+
+        var answers = cluster.ChangeMembers(s_first, cluster.Spares, []);
+        cluster.World.Run(() => answers.Count > 0, TimeSpan.FromSeconds(30));
+
+        Assert.Contains("do not intersect", Assert.Single(answers).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_protocol_that_is_not_linearizable_may_have_disjoint_quorums()
+    {
+        var protocol = Wrap("dynamo", static members => new Counted(members, static count => count >= 1));
+
+        var quorums = ProtocolQuorums.Create(protocol, [s_first, new(2, 1)], Reference.Section());
+
+        Assert.IsType<Counted>(quorums);
+    }
+
+    [Fact]
     public void A_wrapper_of_wpaxos_with_other_quorums_is_refused() => Assert.Contains(
-        "derive it from WPaxosVariant", Refusal(DispatchProxy.Create<IProtocol, Wrapper>()), StringComparison.Ordinal);
+        "derive it from WPaxosVariant", Refusal(Wrap("wpaxos", Majority)), StringComparison.Ordinal);
+
+    [Fact]
+    public void A_wrapper_of_wpaxos_with_a_fixed_grid_needs_the_same_grid_in_the_settings()
+    {
+        var protocol = Wrap("wpaxos", static members => QuorumSystem.FlexibleGrid(members, 0));
+
+        Assert.Contains("derive it from WPaxosVariant", Refusal(protocol), StringComparison.Ordinal);
+        using var cluster = Start(protocol, "grid.fz = 0");
+        Assert.Equal(Outcome.Done, cluster.AddClient([s_first]).Execute(new Set("k", "v")).Outcome);
+    }
+
+    [Fact]
+    public async Task A_missing_steal_policy_is_refused()
+    {
+        var refusal = await Assert.ThrowsAsync<ConfigurationException>(
+            static async () => await InMemoryReplica.StartAsync(new NoPolicy()));
+
+        Assert.Contains("returned null", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_variant_with_a_placement_opens_its_journal_with_another_fz()
+    {
+        var (protocol, folder) = (new BurstWPaxos(), Directory.CreateTempSubdirectory("paxi-variant-"));
+        try
+        {
+            using (var store = Open("grid.fz = 0"))
+            {
+                var epoch = new Epoch(1, [s_first]) { Placement = new Placement(0, null, []) };
+                var done = new TaskCompletionSource<JournalException?>(
+                    TaskCreationOptions.RunContinuationsAsynchronously);
+                store.Commit([EpochJournal.Decided(epoch)], done.SetResult);
+                Assert.Null(await done.Task);
+            }
+
+            using var again = Open("grid.fz = 1");
+            Assert.True(EpochJournal.Find(again)!.HasPlacement);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+
+        RocksDbJournalStore Open(string settings) => new(folder.FullName, AgreedSettings
+            .Of(protocol, Reference.Section(Akka.Configuration.ConfigurationFactory.ParseString(settings)))
+            .Identity(s_first, protocol.Name));
+    }
 
     [Fact]
     public void The_simulator_finds_the_violation_of_unsafe_quorums()
@@ -154,19 +236,29 @@ public sealed class VariantTests
 
     private static SimulatedCluster Start(IProtocol protocol, string settings = "")
     {
-        var cluster = new SimulatedCluster(protocol, new ClusterOptions { Zones = 3, Nodes = 1, Settings = settings });
+        var cluster = new SimulatedCluster(
+            protocol, new ClusterOptions { Zones = 3, Nodes = 1, SpareZones = 1, Settings = settings });
         cluster.Start();
         cluster.World.Advance(TimeSpan.FromSeconds(3));
         return cluster;
     }
 
-    /// <summary>Forwards everything to wpaxos, except the quorums.</summary>
+    private static IProtocol Wrap(string name, QuorumsOf quorums)
+    {
+        var protocol = DispatchProxy.Create<IProtocol, Wrapper>();
+        ((Wrapper)protocol).Parts = (ProtocolList.Find(name), quorums);
+        return protocol;
+    }
+
+    /// <summary>Forwards everything to a built-in protocol, except the quorums.</summary>
     public class Wrapper : DispatchProxy
     {
+        public (IProtocol Inner, QuorumsOf Quorums) Parts { get; set; }
+
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
             targetMethod!.Name == nameof(IProtocol.CreateQuorums)
-                ? Majority((ImmutableArray<ReplicaId>)args![0]!)
-                : targetMethod.Invoke(ProtocolList.Find("wpaxos"), args);
+                ? Parts.Quorums((ImmutableArray<ReplicaId>)args![0]!)
+                : targetMethod.Invoke(Parts.Inner, args);
     }
 
     private sealed class OwnPaxos(QuorumsOf quorums) : PaxosVariant("own", (members, _) => quorums(members));
@@ -175,21 +267,23 @@ public sealed class VariantTests
 
     private sealed class OwnPolicy(bool moves) : WPaxosVariant("own", stealPolicy: _ => new FixedPolicy(moves));
 
+    private sealed class NoPolicy() : WPaxosVariant("own", stealPolicy: static _ => null!);
+
     private sealed class FixedPolicy(bool moves) : IStealPolicy
     {
         public bool Hit(ReplicaId asked, TimeSpan now) => moves;
     }
 
-    private sealed class AnyReplica(IEnumerable<ReplicaId> members) : QuorumSystem(members)
+    private sealed class Counted(IEnumerable<ReplicaId> members, Func<int, bool> isQuorum) : QuorumSystem(members)
     {
-        public override string Name => "any replica";
+        public override string Name => "by count";
 
-        public override bool IsPhase1Quorum(VoteSet votes) => !votes.IsEmpty;
+        public override bool IsPhase1Quorum(VoteSet votes) => isQuorum(votes.Count);
 
-        public override bool IsPhase2Quorum(VoteSet votes) => !votes.IsEmpty;
+        public override bool IsPhase2Quorum(VoteSet votes) => isQuorum(votes.Count);
 
-        public override VoteSet SmallestPhase1(int self) => VoteSet.Empty.With(self);
+        public override VoteSet SmallestPhase1(int self) => VoteSet.All(Members.Length);
 
-        public override VoteSet SmallestPhase2(int self) => VoteSet.Empty.With(self);
+        public override VoteSet SmallestPhase2(int self) => VoteSet.All(Members.Length);
     }
 }

@@ -19,4 +19,10 @@ internal sealed record PlacementAnswer(Epoch Epoch) : INoSerializationVerificati
 {
     /// <summary>Whether the revision floor covers existing keys. The previous release (da70e9b6) reads it.</summary>
     public bool RaisesExistingKeys { get; init; }
+
+    /// <summary>Whether the protocol stores floors. A caller that has not loaded it cannot tell otherwise.</summary>
+    public bool StoresFloors { get; init; }
+
+    /// <summary>Whether the protocol supports placement rules, for the same callers.</summary>
+    public bool HasPlacementRules { get; init; }
 }

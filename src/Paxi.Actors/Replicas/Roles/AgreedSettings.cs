@@ -35,6 +35,8 @@ internal sealed class AgreedSettings
     /// <summary>A hash of <see cref="All"/>.</summary>
     internal uint Fingerprint => Hash(Show(All));
 
+    private bool HasPlacementRules { get; init; }
+
     /// <summary>A hash of the effective settings in the epoch and of its voters. Every envelope carries it.</summary>
     public uint FingerprintIn(Epoch epoch)
     {
@@ -52,7 +54,10 @@ internal sealed class AgreedSettings
         var common = Of(protocol.Name, settings);
         var (durable, agreed) = (protocol.Settings.Changed(protocol.Settings.Durable, settings),
             protocol.Settings.Changed(protocol.Settings.Agreed, settings));
-        return new AgreedSettings([.. common.Durable, .. durable], [.. common.All, .. durable, .. agreed]);
+        return new AgreedSettings([.. common.Durable, .. durable], [.. common.All, .. durable, .. agreed])
+        {
+            HasPlacementRules = protocol.Promises.PlacementRules,
+        };
     }
 
     /// <summary>The settings that all protocols have in common.</summary>
@@ -91,7 +96,8 @@ internal sealed class AgreedSettings
     }
 
     /// <summary>Identifies the owner of the journal in a directory.</summary>
-    public JournalIdentity Identity(ReplicaId self, string algorithm) => new(self, algorithm, Show(Durable));
+    public JournalIdentity Identity(ReplicaId self, string algorithm) =>
+        new(self, algorithm, Show(Durable)) { HasPlacementRules = HasPlacementRules };
 
     /// <summary>The grid settings that the epoch's placement overrides; empty without a placement.</summary>
     internal static KeyValuePair<string, string>[] ReplacedIn(Epoch epoch) =>

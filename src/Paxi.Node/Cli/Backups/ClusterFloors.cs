@@ -49,19 +49,25 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         reports.Values.Max(static status => Math.Max(status.Revision, status.Configured));
 
     public static async Task<ClusterFloors> ReadAsync(IClusterAccess cluster, CancellationToken cancellation) =>
-        cluster.IsForwarded ? new(cluster, []) : await AskAsync(cluster, cluster.Admin, cancellation);
+        cluster.IsForwarded ? new(cluster, []) : await ReadAnyAsync(cluster, cancellation);
 
     /// <summary>Also asks through a forwarded port, which is enough to read the floors but not to raise them.</summary>
     public static async Task<ClusterFloors> ReadAnyAsync(IClusterAccess cluster, CancellationToken cancellation)
     {
-        if (!cluster.IsForwarded)
+        var answers = await AskAllAsync(cluster, static remote => remote.ReadFloorsAsync(), cancellation);
+        return new(cluster, answers.Where(static answer => answer.Value is not null)
+            .ToDictionary(static answer => answer.Id, static answer => answer.Value!))
         {
-            return await ReadAsync(cluster, cancellation);
-        }
+            Answers = answers,
+        };
+    }
 
-        await using var channel = new AdminChannel(cluster.Settings) { IsForwarded = true };
-        using var admin = new AdminClient(new ReplicaApi(cluster.CreateHttpClient()), channel);
-        return await AskAsync(cluster, admin, cancellation);
+    /// <summary>Whether the replicas answer that their protocol stores no floors. Silence is no such answer.</summary>
+    public static async Task<bool> AreAbsentAsync(IClusterAccess cluster, CancellationToken cancellation)
+    {
+        var answers = await AskAllAsync(cluster, static remote => remote.ReadEpochAsync(), cancellation);
+        return answers.Any(static answer => answer.Value is { StoresFloors: false })
+            && !answers.Any(static answer => answer.Value is { StoresFloors: true });
     }
 
     /// <summary>The metadata for a backup of one replica's journal; null for a protocol without floors.</summary>
@@ -135,16 +141,17 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
         }
     }
 
-    private static async Task<ClusterFloors> AskAsync(
-        IClusterAccess cluster, AdminClient admin, CancellationToken cancellation)
+    private static async Task<ReplicaAnswer<T>[]> AskAllAsync<T>(
+        IClusterAccess cluster, Func<RemoteAdmin, Task<T>> request, CancellationToken cancellation)
+        where T : class
     {
-        var answers = await Task.WhenAll(cluster.Settings.Replicas.Select(
-            replica => admin.AskOverRemoteAsync(replica, static remote => remote.ReadFloorsAsync(), cancellation)));
-        return new(cluster, answers.Where(static answer => answer.Value is not null)
-            .ToDictionary(static answer => answer.Id, static answer => answer.Value!))
-        {
-            Answers = answers,
-        };
+        await using var channel =
+            cluster.IsForwarded ? new AdminChannel(cluster.Settings) { IsForwarded = true } : null;
+        using var forwarded =
+            channel is null ? null : new AdminClient(new ReplicaApi(cluster.CreateHttpClient()), channel);
+        var admin = forwarded ?? cluster.Admin;
+        return await Task.WhenAll(
+            cluster.Settings.Replicas.Select(replica => admin.AskOverRemoteAsync(replica, request, cancellation)));
     }
 
     /// <summary>

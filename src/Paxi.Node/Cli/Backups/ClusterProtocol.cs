@@ -13,9 +13,10 @@ namespace Paxi.Node.Cli;
 /// because a client's configuration file may name another protocol.
 /// </summary>
 /// <param name="settings">The cluster's settings; null with a total order, where none of them matters here.</param>
-internal sealed class ClusterProtocol(PaxiSettings? settings)
+/// <param name="basis">The built-in protocol that a custom one varies, if this program has not loaded that.</param>
+internal sealed class ClusterProtocol(PaxiSettings? settings, IProtocol? basis = null)
 {
-    private readonly IProtocol? _protocol = settings is null ? null : KnownProtocols.Named(settings.Algorithm);
+    private readonly IProtocol? _protocol = settings is null ? null : basis ?? KnownProtocols.Named(settings.Algorithm);
 
     public static ClusterProtocol TotalOrder { get; } = new(null);
 
@@ -26,9 +27,6 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
 
     /// <summary>Whether the replicas can record transactions during a backup, so that it splits none.</summary>
     public bool RecordsTransactions => _protocol is { Promises.RecordsTransactions: true };
-
-    /// <summary>Whether the cluster runs a custom protocol that this program has not loaded.</summary>
-    public bool IsUnknown => settings is not null && _protocol is null;
 
     /// <summary>Keys may still have revisions, if those were enabled before this was set.</summary>
     public bool AreRevisionsOff => settings?.Section.GetString("store.revisions") == "off";
@@ -87,12 +85,19 @@ internal sealed class ClusterProtocol(PaxiSettings? settings)
     /// <exception cref="PaxiFailedException">The cluster has not answered.</exception>
     public static async Task<bool> HasRevisionsOffAsync(
         StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>
-        (await DescribeAsync(call, cluster, cancellation)).AreRevisionsOff;
+        new ClusterProtocol(await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation)).AreRevisionsOff;
 
     /// <summary>The cluster is asked first, because a client works with any algorithm in its file.</summary>
     private static async Task<ClusterProtocol> DescribeAsync(
-        StoreCall call, IClusterAccess cluster, CancellationToken cancellation) =>
-        new(await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation));
+        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
+    {
+        var reported = await cluster.DiscoverAsync(call.Client, call.Timeout, cancellation);
+
+        // Among the custom protocols, only the variants of wpaxos have floors. In doubt, their checks apply.
+        var isVariant = KnownProtocols.Named(reported.Algorithm) is null
+            && !await ClusterFloors.AreAbsentAsync(cluster, cancellation);
+        return new(reported, isVariant ? KnownProtocols.Find("wpaxos") : null);
+    }
 
     private static bool IsAnswer(Reply reply) =>
         reply is { Outcome: Outcome.Done } or { Store: StoreRefusal } or { FailureKind: FailureKind.PermissionDenied };

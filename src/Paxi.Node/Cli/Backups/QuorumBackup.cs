@@ -98,11 +98,7 @@ internal sealed class QuorumBackup(
         var problem = requiresInstant ? "the keys cannot be saved at one instant" : "transactions cannot be kept whole";
         const string PerKeyAdvice = "--consistency per-key accepts a file that may have part of a transaction";
 
-        // Among the custom protocols, only the variants of wpaxos have floors, and they all record transactions.
-        var isRecorded = _protocol.IsUnknown
-            ? (await ClusterFloors.ReadAnyAsync(cluster, cancellation)).Newest is not null
-            : _protocol.RecordsTransactions;
-        if (!isRecorded)
+        if (!_protocol.RecordsTransactions)
         {
             throw new InconsistentException($"{problem}: the store has no revisions; {PerKeyAdvice}");
         }

@@ -6,7 +6,7 @@ namespace Paxi.Protocols.Common;
 /// Decides when the owner of an object should hand it over to the zone that its requests come from. There is one
 /// instance for each object and ownership. It is created at the first request from another zone, and discarded after
 /// <c>paxi.owners.idle</c> without a request from another replica. Policies run in simulations, so they must not use
-/// their own clock or randomness.
+/// their own clock or randomness. An exception from a policy restarts the replica's roles.
 /// </summary>
 public interface IStealPolicy
 {

@@ -51,7 +51,7 @@ internal static class GivenSettings
         try
         {
             var section = Reference.Section(ConfigurationFactory.ParseString(settings));
-            var quorums = protocol.CreateQuorums([.. SimulatedCluster.Ids(sizes)], section);
+            var quorums = ProtocolQuorums.Create(protocol, [.. SimulatedCluster.Ids(sizes)], section);
             ProtocolCheck.Run(protocol, quorums.Members[0], quorums, section, static () => new KeyValueStore());
             ReplicaStart.ConfiguredEpoch(protocol, quorums.Members, section).Placement?.Check(quorums.Members);
         }

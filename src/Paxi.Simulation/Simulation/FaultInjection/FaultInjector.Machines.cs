@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Replicas;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
@@ -206,7 +207,7 @@ internal sealed partial class FaultInjector
             var others = epoch.Voters.Remove(replica);
             foreach (var other in others)
             {
-                _ = _cluster.Protocol.CreateQuorums(others.Remove(other), _cluster.Settings);
+                _ = ProtocolQuorums.Create(_cluster.Protocol, others.Remove(other), _cluster.Settings);
             }
 
             // In a protocol with an in-sync set, this replica may have the only copy of the data.
