@@ -147,9 +147,14 @@ internal static class RunCharts
     private static Chart Percentiles(LongHistogram latencies, string omitted)
     {
         var levels = Levels(latencies);
-        var drawn = levels.Where(static level => level.Percentile < 100).ToArray();
-        drawn = drawn.Length == 0 ? [(0, levels[0].Milliseconds)] : drawn;
-        var highest = drawn[^1].Percentile;
+
+        // The levels end at the slowest bucket, which may hold a large share of the operations.
+        var highest = 100 - (100.0 / latencies.TotalCount);
+        (double Percentile, double Milliseconds)[] drawn =
+        [
+            .. levels.Where(level => level.Percentile < highest),
+            (highest, latencies.GetValueAtPercentile(highest) / NanosPerMillisecond),
+        ];
         var chart = new Chart("percentiles", $"Latency by percentile{omitted}",
             Scale.Percentiles("percentile", highest),
                 LatencyScale("latency (ms)", drawn[0].Milliseconds, levels[^1].Milliseconds),
