@@ -27,6 +27,7 @@ public sealed class ProjectTests
     [Theory]
     [InlineData("Paxi.Client", "RocksDB")]
     [InlineData("Paxi.Client", "Akka.Cluster")]
+    [InlineData("Paxi.TestKit", "CsvHelper")]
     [InlineData("Paxi.Node", "xunit")]
     [InlineData("Paxi.Node", "TestKit")]
     [InlineData("Paxi.Bench", "xunit")]

@@ -1,17 +1,17 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using CsvHelper;
+using System.Text.RegularExpressions;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 
 namespace Paxi.TestKit.Histories;
 
 /// <summary>
-/// Reads and writes histories as JSON Lines with one operation per line, or reads Jepsen's register histories in EDN
-/// and the CSV format <c>key,input,output,start,end</c>. The first text that is not a comment decides the format.
+/// Reads and writes histories as JSON Lines with one operation per line, or reads Jepsen's register histories in EDN.
+/// The first text that is not a comment decides the format. Only <c>paxi check</c> reads CSV.
 /// </summary>
-public static class HistoryFile
+public static partial class HistoryFile
 {
     private const int InitialBuffer = 1 << 18;
 
@@ -32,16 +32,16 @@ public static class HistoryFile
 
     /// <summary>Reads text to its end, in UTF-8 or in UTF-16 with a byte-order mark.</summary>
     /// <exception cref="HistoryException">A line is malformed, or the operations cannot be a history.</exception>
-    public static History Read(Stream stream) => WithKeys(Parse(stream));
+    public static History Read(Stream stream) => Parse(stream, RefuseCsv).History;
 
     /// <summary>
-    /// Reads a file that may lack keys, as that of Paxi's benchmark does. All operations then get the same key.
+    /// Reads a file, and leaves it to <paramref name="readCsv"/> if it is neither JSON Lines nor EDN. The caller has
+    /// the CSV parser, because this package would force the parser's version on the applications that use it.
     /// </summary>
-    /// <inheritdoc cref="Read(string)"/>
-    internal static (History History, bool HasKeys) ReadAny(string path)
+    internal static (History History, bool HasKeys) ReadAny(string path, Func<Stream, (History, bool)> readCsv)
     {
         using FileStream file = Open(path);
-        return Parse(file);
+        return Parse(file, readCsv);
     }
 
     /// <summary>Writes a history to a file as JSON Lines, in its order.</summary>
@@ -70,10 +70,17 @@ public static class HistoryFile
         stream.Flush();
     }
 
+    internal static HistoryException TooLong(int line) =>
+        new(line, $"a record has more than {LongestLine} bytes; check its quotes and line breaks");
+
+    /// <summary>Tells a comment from a CSV row whose key begins like a comment.</summary>
+    internal static bool EndsLikeCsvRow(ReadOnlySpan<byte> line) =>
+        EndsWithTimes().IsMatch(Encoding.UTF8.GetString(line));
+
     private static FileStream Open(string path) =>
         new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
 
-    private static (History History, bool HasKeys) Parse(Stream stream)
+    private static (History History, bool HasKeys) Parse(Stream stream, Func<Stream, (History, bool)> readCsv)
     {
         try
         {
@@ -87,7 +94,7 @@ public static class HistoryFile
                     return (HistoryEdn.Parse(utf8), true);
                 }
 
-                return HistoryJsonLines.Begins(head) ? (HistoryJsonLines.Read(utf8), true) : HistoryCsv.Read(utf8);
+                return HistoryJsonLines.Begins(head) ? (HistoryJsonLines.Read(utf8), true) : readCsv(utf8);
             }
         }
         catch (TextException fault)
@@ -98,16 +105,23 @@ public static class HistoryFile
         {
             throw new HistoryException(0, TextFile.NotText);
         }
-        catch (CsvFormatException fault)
-        {
-            // The readers' options leave the size of a record as the only cause.
-            throw new HistoryException(
-                (int)fault.LineNumber, $"a record has more than {LongestLine} bytes; check its quotes and line breaks");
-        }
     }
 
-    private static History WithKeys((History History, bool HasKeys) read) => read.HasKeys
-        ? read.History
-        : throw new HistoryException(
-            0, "the file has no keys, like the history.csv of the original Paxi; use paxi check to check it");
+    /// <summary>Accepts only blank lines and comments, which are an empty history.</summary>
+    private static (History History, bool HasKeys) RefuseCsv(Stream utf8)
+    {
+        HistoryLines.Read(utf8, static (line, number) =>
+        {
+            if (!HistoryJsonLines.IsComment(line) || EndsLikeCsvRow(line))
+            {
+                throw new HistoryException(number, "expected JSON Lines or EDN; to check a CSV file, use paxi check");
+            }
+        });
+        return (new History([]), true);
+    }
+
+    [GeneratedRegex(
+        """[,;\t|][ \t]*"?[-+]?\d[\d.]*"? *[,;\t|][ \t]*"?[-+]?\d[\d.]*"?[ ,;\t|]*$""",
+        RegexOptions.RightToLeft)]
+    private static partial Regex EndsWithTimes();
 }

@@ -57,25 +57,18 @@ public class HistoryFileTests
         { Set1, "line 2: client 1: 'set k \"a\"' starting at 0 duplicates the operation of line 1, of the same client with the same start" },
     };
 
-    public static TheoryData<string, string> MalformedCsv => new()
-    {
-        { "k,a,,0", "line 2: 4 fields; expected key,input,output,start,end" },
-        { "k,a,,zero,1", "line 2: start is 'zero'; expected an integer number of nanoseconds" },
-        { "k,a,,0,", "line 2: end is ''; expected an integer number of nanoseconds" },
-        { "k,\"a\"b,,2,3", "line 2: a \" is misplaced or never closed" },
-        { "# a,\"b\nk,,a,2,3", "line 2: a \" is misplaced or never closed" },
-        { "k,a,,5,4", "line 2: the end 4 is before the start 5" },
-    };
-
     [Theory]
     [MemberData(nameof(Malformed))]
     public void A_malformed_line_is_named(string second, string said) =>
         Assert.StartsWith(said, Assert.Throws<HistoryException>(() => Read(Set1 + "\n" + second)).Message, StringComparison.Ordinal);
 
     [Theory]
-    [MemberData(nameof(MalformedCsv))]
-    public void A_malformed_line_of_Paxis_form_is_named(string second, string said) =>
-        Assert.StartsWith(said, Assert.Throws<HistoryException>(() => Read("k,a,,0,1\n" + second)).Message, StringComparison.Ordinal);
+    [InlineData("key,input,output,start,end\nk,a,,0,1", 1)]
+    [InlineData("# recorded today\n\nk,a,,0,1", 3)]
+    [InlineData("#k,a,,0,1\n#k,,b,2,3", 1)]
+    public void A_CSV_file_is_left_to_paxi_check(string text, int line) => Assert.Equal(
+        $"line {line}: expected JSON Lines or EDN; to check a CSV file, use paxi check",
+        Assert.Throws<HistoryException>(() => Read(text)).Message);
 
     [Fact]
     public void Every_message_is_one_line_and_tells_its_line()
@@ -146,38 +139,37 @@ public class HistoryFileTests
     }
 
     [Theory]
-    [InlineData("{")]
-    [InlineData("k,\"")]
+    [InlineData("\n")]
+    [InlineData("\r\n")]
+    [InlineData("\r")]
+    public void Lines_are_counted_across_buffers(string end)
+    {
+        const int Blank = 400_000;
+
+        // One of the two indents makes a buffer end between CR and LF.
+        foreach (string indent in new[] { "", " " })
+        {
+            string text = indent + Set1 + string.Concat(Enumerable.Repeat(end, Blank)) + "{}";
+            Assert.Equal(Blank + 1, Assert.Throws<HistoryException>(() => Read(text)).Line);
+        }
+    }
+
+    [Fact]
     [Trait("Category", "medium")]
-    public void A_record_has_a_size_limit(string start)
+    public void A_record_has_a_size_limit()
     {
         byte[] bytes = new byte[3 * HistoryFile.LongestLine];
         Array.Fill(bytes, (byte)'x');
-        Encoding.UTF8.GetBytes("\n" + start, bytes);
+        Encoding.UTF8.GetBytes("\n{", bytes);
         var fault = Assert.Throws<HistoryException>(() => HistoryFile.Read(new MemoryStream(bytes)));
         Assert.StartsWith("line 2: a record has more than", fault.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void Paxis_form_is_read()
-    {
-        History history = Read("""
-            key,input,output,start,end
-            1,a,,0,100
-            1,,a,50,150
-            1, null ,<nil>,200,300
-            """);
-        Assert.Equal([OperationKind.Set, OperationKind.Get, OperationKind.Get], history.Operations.Select(static operation => operation.Kind));
-        Assert.Equal(["a", null, null], history.Operations.Select(static operation => operation.Value));
-        Assert.Equal([null, "a", null], history.Operations.Select(static operation => operation.Result));
-
-        // The form names no clients: operations that overlap are of different ones.
-        Assert.Equal([1L, 2L, 1L], history.Operations.Select(static operation => operation.Client));
-        Assert.All(history.Operations, static operation => Assert.True(operation.Ok));
-    }
-
-    [Fact]
-    public void An_empty_file_is_an_empty_history() => Assert.Empty(Read("\n \n").Operations);
+    [Theory]
+    [InlineData("")]
+    [InlineData("\n \n")]
+    [InlineData("# recorded today\n// nothing happened")]
+    public void An_empty_file_is_an_empty_history(string text) => Assert.Empty(Read(text).Operations);
 
     [Fact]
     public void A_recorded_history_with_a_client_that_overlaps_itself_is_named()

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Node.Cli;
 
@@ -19,7 +18,7 @@ internal static class CheckSubcommands
             "check", HelpGroup.Break, "Check whether a history is linearizable", "paxi check history.jsonl")
         {
             InShell = false,
-            // The checker ignores cancellation and has nothing to clean up, so a signal ends the process at once.
+            // The checker ignores cancellation, so a signal ends the process.
             KeepsInterrupts = true,
             Notes =
             [

@@ -1,8 +1,8 @@
 using System.Text;
-using Paxi.TestKit.Linearizability;
+using Paxi.Node.Cli;
 using Xunit;
 
-namespace Paxi.TestKit.Tests.Histories;
+namespace Paxi.Node.Tests.Cli;
 
 /// <summary>The verdicts of <c>paxi check</c> on files as people and other programs save them.</summary>
 public sealed class SavedHistoryTests : IDisposable
@@ -48,7 +48,9 @@ public sealed class SavedHistoryTests : IDisposable
         {
             foreach (var end in new[] { "\n", "\r\n", "\r" })
             {
-                Assert.Equal((1, 0), (Check(stale.ReplaceLineEndings(end), encoding), Check(good.ReplaceLineEndings(end), encoding)));
+                Assert.Equal(
+                    (1, 0),
+                    (Check(stale.ReplaceLineEndings(end), encoding), Check(good.ReplaceLineEndings(end), encoding)));
             }
         }
     }
@@ -65,7 +67,8 @@ public sealed class SavedHistoryTests : IDisposable
     [InlineData("// recorded today\n  # by hand\nk,a,,0,1\nk,,a,2,3", 0)]
     [InlineData("//k,a,,0,1\n//k,,,2,3", 1)]
     [InlineData(Benchmark, 0)]
-    public void Values_are_what_the_file_says(string text, int status) => Assert.Equal(status, Check(text, Encoding.UTF8));
+    public void Values_are_what_the_file_says(string text, int status) =>
+        Assert.Equal(status, Check(text, Encoding.UTF8));
 
     [Fact]
     public void Without_keys_a_violation_counts_only_for_one_key()

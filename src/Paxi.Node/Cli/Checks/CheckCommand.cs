@@ -1,11 +1,13 @@
 using System.Buffers;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.Linearizability;
 
-namespace Paxi.TestKit.Linearizability;
+namespace Paxi.Node.Cli;
 
 /// <summary>Implements <c>paxi check FILE [--json]</c>, which checks a history file for linearizability.</summary>
 internal static class CheckCommand
@@ -22,10 +24,13 @@ internal static class CheckCommand
     /// <summary>A limit was reached first, or the verdict depends on keys that the file does not name.</summary>
     public const int Undecided = 3;
 
+    /// <summary>How long a signal waits for the picture, whose disk or pipe may be blocked.</summary>
+    private static readonly TimeSpan PictureTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>
     /// Checks the file. For a violation, it prints the fragment and writes a picture of it to FILE.html.
     /// </summary>
-    /// <param name="file">The history, in a format that <see cref="HistoryFile"/> reads.</param>
+    /// <param name="file">The history, as CSV or in a format that <see cref="HistoryFile"/> reads.</param>
     /// <param name="json">Whether the last line of output is one JSON object.</param>
     /// <param name="output">Receives the verdict.</param>
     /// <param name="error">Receives a one-line error if the file is invalid.</param>
@@ -46,7 +51,7 @@ internal static class CheckCommand
         bool hasKeys;
         try
         {
-            (history, hasKeys) = HistoryFile.ReadAny(file);
+            (history, hasKeys) = HistoryFile.ReadAny(file, HistoryCsv.Read);
         }
         catch (Exception problem) when (problem is HistoryException or IOException or UnauthorizedAccessException)
         {
@@ -116,6 +121,11 @@ internal static class CheckCommand
 
     private static string? TryPicture(string path, CheckReport report, TextWriter error)
     {
+        // A signal ends the process when its handler returns. Until the write ends, that would leave a temporary file.
+        var ended = new TaskCompletionSource();
+        PosixSignal[] signals = [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP, PosixSignal.SIGQUIT];
+        var handlers = Array.ConvertAll(
+            signals, signal => PosixSignalRegistration.Create(signal, _ => ended.Task.Wait(PictureTimeout)));
         try
         {
             HtmlPicture.Write(path, report, []);
@@ -125,6 +135,11 @@ internal static class CheckCommand
         {
             error.WriteLine($"{path}: the picture was not written: {OneLine(problem.Message)}");
             return null;
+        }
+        finally
+        {
+            ended.SetResult();
+            Array.ForEach(handlers, static handler => handler.Dispose());
         }
     }
 

@@ -1,8 +1,9 @@
 using System.Text.Json;
+using Paxi.Node.Cli;
 using Paxi.TestKit.Linearizability;
 using Xunit;
 
-namespace Paxi.TestKit.Tests.Linearizability;
+namespace Paxi.Node.Tests.Cli;
 
 /// <summary>What <c>paxi check</c> prints and returns.</summary>
 public sealed class CheckCommandTests : IDisposable
@@ -43,7 +44,10 @@ public sealed class CheckCommandTests : IDisposable
         Assert.Equal(CheckCommand.Violation, Run(Bad));
         string text = _output.ToString();
         Assert.Contains("NOT linearizable", text, StringComparison.Ordinal);
-        Assert.Contains("key k: client 1's get k → \"a\", but that value was overwritten before the read began", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "key k: client 1's get k → \"a\", but that value was overwritten before the read began",
+            text,
+            StringComparison.Ordinal);
         Assert.Contains("✗ client 1", text, StringComparison.Ordinal);
         Assert.Contains("(line 3)", text, StringComparison.Ordinal);
         Assert.Contains("<svg", File.ReadAllText(_file + ".html"), StringComparison.Ordinal);

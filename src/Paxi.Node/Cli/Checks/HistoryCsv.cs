@@ -1,10 +1,10 @@
 using System.Globalization;
-using System.Text;
 using System.Text.RegularExpressions;
 using CsvHelper;
 using Paxi.Actors.Configuration;
+using Paxi.TestKit.Histories;
 
-namespace Paxi.TestKit.Histories;
+namespace Paxi.Node.Cli;
 
 /// <summary>
 /// Reads the history format of the Go framework Paxi. A line with an input is a set, and any other is a get. An empty
@@ -37,6 +37,19 @@ internal sealed partial class HistoryCsv
 
     /// <returns>The history, and false if the file has no key column.</returns>
     public static (History History, bool HasKeys) Read(Stream utf8)
+    {
+        try
+        {
+            return ReadRows(utf8);
+        }
+        catch (CsvFormatException fault)
+        {
+            // The reader's options leave the size of a record as the only cause.
+            throw HistoryFile.TooLong((int)fault.LineNumber);
+        }
+    }
+
+    private static (History History, bool HasKeys) ReadRows(Stream utf8)
     {
         // Comments may have any quotes, so the reader only reports wrong ones, and does not throw.
         var malformedLine = long.MaxValue;
@@ -90,7 +103,7 @@ internal sealed partial class HistoryCsv
         // Before the first row, the comments of a JSON history are allowed too. A key may start like a comment.
         var start = _isFirst ? row.TrimStart(" \t"u8) : row;
         return start.StartsWith("#"u8) || (_isFirst && start.StartsWith("//"u8))
-            ? !EndsWithTimes().IsMatch(Encoding.UTF8.GetString(row))
+            ? !HistoryFile.EndsLikeCsvRow(row)
             : !HasKeys && row.StartsWith("PerSecond "u8);
     }
 
@@ -261,9 +274,4 @@ internal sealed partial class HistoryCsv
         "^(grand |sub)?(total|sum|gesamt|ergebnis|somm|totaal)",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Totals();
-
-    [GeneratedRegex(
-        """[,;\t|][ \t]*"?[-+]?\d[\d.]*"? *[,;\t|][ \t]*"?[-+]?\d[\d.]*"?[ ,;\t|]*$""",
-        RegexOptions.RightToLeft)]
-    private static partial Regex EndsWithTimes();
 }
