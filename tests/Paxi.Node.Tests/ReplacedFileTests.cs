@@ -65,6 +65,51 @@ public sealed class ReplacedFileTests
     }
 
     [LinuxFact]
+    public void A_relative_link_starts_in_the_directory_that_contains_it()
+    {
+        var root = Directory.CreateTempSubdirectory("paxi-links-");
+        try
+        {
+            var release = root.CreateSubdirectory("app/releases/7").FullName;
+            var target = Path.Combine(root.CreateSubdirectory("app/shared").FullName, "f");
+            var unrelated = root.CreateSubdirectory("shared");
+            var current = Path.Combine(root.FullName, "app/current");
+            File.WriteAllText(target, "earlier");
+            Directory.CreateSymbolicLink(current, "releases/7");
+            File.CreateSymbolicLink(Path.Combine(release, "f"), "../../shared/f");
+
+            ReplacedFile.WriteText(Path.Combine(current, "f"), "new");
+
+            Assert.Equal("new", File.ReadAllText(target));
+            Assert.Empty(unrelated.GetFiles());
+        }
+        finally
+        {
+            root.Delete(recursive: true);
+        }
+    }
+
+    [LinuxFact]
+    public void The_file_of_an_open_descriptor_is_continued_instead_of_replaced()
+    {
+        var path = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(path, "earlier ");
+            using var open = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+
+            ReplacedFile.WriteText($"/dev/fd/{open.SafeFileHandle.DangerousGetHandle()}", "new");
+
+            using var reader = new StreamReader(open);
+            Assert.Equal("earlier new", reader.ReadToEnd());
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+
+    [LinuxFact]
     public void A_failed_sync_is_reported_and_a_device_needs_none()
     {
         using var closed = new SafeFileHandle(int.MaxValue, ownsHandle: false);

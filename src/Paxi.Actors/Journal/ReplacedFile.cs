@@ -16,8 +16,8 @@ internal enum FileReaders
 }
 
 /// <summary>
-/// Writes a file that replaces the previous one only once it is complete and on disk. A pipe or a device is written
-/// directly.
+/// Writes a file that replaces the previous one only once it is complete and on disk. A pipe, a device or an open
+/// descriptor, such as <c>/dev/stderr</c>, is written directly.
 /// </summary>
 internal sealed class ReplacedFile : IDisposable
 {
@@ -38,13 +38,24 @@ internal sealed class ReplacedFile : IDisposable
         }
 
         var existing = new FileStream(named, Options(FileMode.Open));
-        if (existing.CanSeek)
+        if (!existing.CanSeek)
         {
-            _path = File.ResolveLinkTarget(named, returnFinalTarget: true)?.FullName ?? named;
+            _stream = existing;
+            return;
         }
 
+        // After a rename, whoever has the descriptor would write to a file without a name.
+        if (IsDescriptor(named))
+        {
+            existing.Seek(0, SeekOrigin.End);
+            _stream = existing;
+            return;
+        }
+
+        _path = SymbolicLinks.Resolve(named);
+
         // .NET does not tell a device from an empty file.
-        if (!existing.CanSeek || (existing.Length == 0 && (IsDevice(named) || IsDevice(_path))))
+        if (existing.Length == 0 && (IsDevice(named) || IsDevice(_path)))
         {
             _stream = existing;
         }
@@ -101,6 +112,9 @@ internal sealed class ReplacedFile : IDisposable
 
     private static FileStreamOptions Options(FileMode mode) =>
         new() { Mode = mode, Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 };
+
+    private static bool IsDescriptor(string path) =>
+        path is "/dev/stdout" or "/dev/stderr" || Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd";
 
     private static bool IsDevice(string path) =>
         path.StartsWith("/dev/", StringComparison.Ordinal) && !path.StartsWith("/dev/shm/", StringComparison.Ordinal);

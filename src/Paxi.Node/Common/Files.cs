@@ -80,8 +80,8 @@ internal static class Files
 
     /// <summary>Whether both paths lead to the same file, including through symbolic links.</summary>
     public static bool AreSame(string one, string other) => string.Equals(
-        Resolved(one),
-        Resolved(other),
+        SymbolicLinks.Resolve(one),
+        SymbolicLinks.Resolve(other),
         OperatingSystem.IsLinux() ? StringComparison.Ordinal : StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether the path is <c>-</c> or refers to standard output, like <c>/dev/stdout</c>.</summary>
@@ -91,21 +91,6 @@ internal static class Files
     /// <summary>Whether the path is <c>-</c> or refers to standard input, like <c>/dev/stdin</c>.</summary>
     public static bool IsStandardInput(string path) =>
         path == "-" || (path.Length > 0 && !OperatingSystem.IsWindows() && AreSame(path, "/dev/stdin"));
-
-    private static string Resolved(string path, int links = 8)
-    {
-        var full = Path.GetFullPath(path);
-        if (Path.GetDirectoryName(full) is not { } parent)
-        {
-            return full;
-        }
-
-        var directory = Resolved(parent, links);
-        var place = Path.Combine(directory, Path.GetFileName(full));
-        return links > 0 && Path.Exists(place) && new FileInfo(place).LinkTarget is { } target
-            ? Resolved(Path.Combine(directory, target), links - 1)
-            : place;
-    }
 
     public static bool IsOfThePath(Exception problem) =>
         problem is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException;

@@ -55,6 +55,14 @@ public sealed class StoreVerbTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task GetWritesToItsOwnStreamForThePathOfStandardOutput()
+    {
+        Cluster.Client = _ => Done("hello");
+        var ran = await RunAsync("get", "42", "--file", OperatingSystem.IsWindows() ? "-" : "/dev/stdout");
+        Assert.Equal((0, "hello"), (ran.Status, ran.Out));
+    }
+
+    [Fact]
     public async Task GetAsksTheReplicaInTheModeAndTheTimeGiven()
     {
         Cluster.Client = _ => Done("hello");

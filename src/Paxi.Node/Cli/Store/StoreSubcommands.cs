@@ -332,7 +332,7 @@ internal static class StoreSubcommands
                 context.Error.WriteLine("absent");
             }
         }
-        else if (file == "-")
+        else if (file is not null && Files.IsStandardOutput(file))
         {
             await context.Bytes.WriteAsync(json ? ReadOnlyMemory<byte>.Empty : bytes, cancellation);
             await context.Bytes.FlushAsync(cancellation);
