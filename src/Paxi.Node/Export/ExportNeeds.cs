@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Node.Common;
@@ -27,6 +28,9 @@ internal sealed class ExportNeeds
     /// <summary>The size of the names and values, each with its length, as a store counts them.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>What a voter counts for the keys that expire, where each key has its own log.</summary>
+    public long DeadlineBytes { get; private set; }
+
     /// <summary>The prefixes of the journals of Paxi.Persistence that have keys in the file.</summary>
     public IReadOnlySet<string> Journals => _journals;
 
@@ -43,12 +47,17 @@ internal sealed class ExportNeeds
 
     public void Add(ExportedKey entry)
     {
+        var nameBytes = KeyEncoding.GetByteCount(entry.Key);
         if (entry.IsLeased)
         {
             _leases.Add(entry.Lease.Id);
+            DeadlineBytes += KeyDeadlines.BytesOf(nameBytes, hasLock: false);
+        }
+        else if (IsHeldLock(entry))
+        {
+            DeadlineBytes += KeyDeadlines.BytesOf(nameBytes, hasLock: true);
         }
 
-        var nameBytes = KeyEncoding.GetByteCount(entry.Key);
         Keys++;
         NameBytes += nameBytes;
         Bytes += BufferWriting.SizeOfBytes(nameBytes) + BufferWriting.SizeOfBytes(entry.Value.Length);
@@ -70,6 +79,10 @@ internal sealed class ExportNeeds
     /// <summary>Whether the value has the 19 digits in which Paxi.Persistence stores a 64-bit number.</summary>
     public static bool IsJournalNumber(ReadOnlySpan<byte> value) =>
         value.Length == JournalNumberDigits && !value.ContainsAnyExceptInRange((byte)'0', (byte)'9');
+
+    private static bool IsHeldLock(ExportedKey entry) =>
+        entry.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal)
+        && LockRecord.Parse(entry.Value) is { IsHeld: true };
 
     /// <summary>A journal keeps such numbers in <c>%offset</c> and <c>ID/highest</c> below its prefix.</summary>
     private static string? JournalPrefixOf(string key) =>

@@ -150,11 +150,13 @@ public sealed class BackupTests
     [Theory]
     [InlineData("restore", "algorithm = wpaxos")]
     [InlineData("restore", "algorithm = paxos")]
+    [InlineData("restore", "algorithm = wpaxos", 3600)]
     [ExtendedData("import", "algorithm = wpaxos")]
     [ExtendedData("import", "algorithm = paxos")]
     [ExtendedData("restore", "algorithm = m2paxos, store.revisions = off")]
     [Trait("Category", "processes")]
-    public async Task The_largest_file_that_is_accepted_fits_and_nearly_fills_the_quota(string verb, string settings)
+    public async Task The_largest_file_that_is_accepted_fits_and_nearly_fills_the_quota(
+        string verb, string settings, int ttl = 0)
     {
         const int Quota = 1 << 20;
         await using var cluster = new TestCluster(2, $"{settings}, journal = memory, store.quota = {Quota}");
@@ -162,7 +164,8 @@ public sealed class BackupTests
         var (keys, needs) = (new List<ExportedKey>(), new ExportNeeds());
         while (RestoreQuota.NeededBy(needs, protocol) <= Quota)
         {
-            keys.Add(new($"a/name/of/some/length/{keys.Count}", new byte[keys.Count % 200]));
+            var lease = new SavedLease(ttl == 0 ? 0 : keys.Count + 1, TimeSpan.FromSeconds(ttl));
+            keys.Add(new($"a/name/of/some/length/{keys.Count}", new byte[keys.Count % 200], lease));
             needs.Add(keys[^1]);
         }
 

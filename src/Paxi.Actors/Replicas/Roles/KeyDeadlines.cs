@@ -148,6 +148,9 @@ internal sealed class KeyDeadlines(double maxDrift)
         }
     }
 
+    /// <summary>What a key with a lease, or with the record of a held lock, adds to <see cref="Bytes"/>.</summary>
+    public static int BytesOf(int nameBytes, bool hasLock) => EntryBytes + nameBytes + (hasLock ? LockBytes : 0);
+
     /// <summary>
     /// Records a key's decided state, unless it is known already or has a lower revision. Without revisions, an old
     /// state may replace a newer one. Its expiry then has no effect, except that the newer state is reported again.
@@ -302,7 +305,7 @@ internal sealed class KeyDeadlines(double maxDrift)
 
         public TimeSpan Start => start;
 
-        public int Bytes => EntryBytes + state.Key.Length + (state.Lock is null ? 0 : LockBytes);
+        public int Bytes => BytesOf(state.Key.Length, hasLock: state.Lock is not null);
 
         public long Number => number;
 

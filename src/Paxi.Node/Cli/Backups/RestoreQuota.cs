@@ -34,7 +34,7 @@ internal static class RestoreQuota
 
         var logs = (file.Keys * (RowBytes + SessionBytes)) + file.NameBytes;
         var revisions = protocol.HasKeyRevisions ? (file.Keys * KeyRevisions.RecordBytes) + file.NameBytes : 0;
-        return protocol.RecordsTransactions ? stored + logs + revisions : null;
+        return protocol.RecordsTransactions ? stored + logs + revisions + file.DeadlineBytes : null;
     }
 
     /// <returns>The quota in bytes; null for a protocol that cannot restore the snapshot at all.</returns>
