@@ -70,6 +70,24 @@ public sealed class StoredFormatTests
         Assert.Equal(bytes, EpochJournal.Decided(epoch).Value.ToArray());
     }
 
+    [Fact]
+    public void An_epoch_of_paxos_or_raft_at_level_7_is_read_and_written_unchanged()
+    {
+        var bytes = Bytes(
+            "02 00 03 07 0000000000000000 00 00 " // epoch 2 in format 3, at level 7, without placements
+            + "00 00 00 00 00 00 00 "             // the first generation
+            + "02 01000100 01000200 00 "          // the voters
+            + "2a00000000000000 01 02 "           // cluster 42, since epoch 1, with two journals:
+            + "01000100 0500000000000000 01000200 0600000000000000");
+
+        var epoch = Decode(bytes);
+
+        Assert.Equal((2, 7, "1.1 2.1"), (epoch.Number, epoch.Level, string.Join(' ', epoch.Voters)));
+        Assert.Null(epoch.Placement);
+        Assert.Equal(42UL, epoch.Identity!.Id);
+        Assert.Equal(bytes, EpochJournal.Decided(epoch).Value.ToArray());
+    }
+
     [Theory]
     [InlineData("09 00 04", "unknown format 4; upgrade")]
     [InlineData("09 00 03 08", "unknown level 8; upgrade")]
