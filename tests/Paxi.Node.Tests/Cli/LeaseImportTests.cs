@@ -1,6 +1,6 @@
 using System.Reflection;
 using Paxi.Actors.Clients;
-using Paxi.Actors.StateMachines;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Node.Export;
 using Paxi.Protocols;
@@ -121,18 +121,56 @@ public sealed class LeaseImportTests : CommandLineSpec
     }
 
     [Fact]
-    public async Task A_key_whose_lease_ends_during_an_export_keeps_that_lease_without_a_time_to_live()
+    public async Task A_backup_during_which_a_lease_ends_is_restored_without_an_option()
     {
-        const long Ended = 0x1f;
-        await using var replica = await StartAsync("paxos");
-        await replica.Client.PutAsync(new Put("moved", "v") { TimeToLive = s_hour });
-        await replica.Client.PutAsync(new Put("detached", "v"));
-        string[] keys = ["moved", "detached", "deleted"];
+        await using var source = await StartAsync("paxos");
+        var client = source.Client;
+        var ended = (await client.PutAsync(new Put("gone", "v") { TimeToLive = 24 * s_hour })).GrantedLease;
+        await client.PutAsync(new Put("moved", "v") { Lease = ended });
+        await client.PutAsync(new Put("detached", "v") { Lease = ended });
+        var successor = 0L;
+        Cluster.Store = DispatchProxy.Create<IPaxiClient, InterferenceTests.Interceptor>();
+        var interceptor = (InterferenceTests.Interceptor)Cluster.Store;
+        interceptor.Inner = client;
+        interceptor.Answer = command => command is GetLease get && get.Id == ended ? EndLeaseBeforeAsync(get) : null;
+        Assert.Equal(0, (await RunAsync("backup", PathOf("saved"))).Status);
 
-        var leases = await new LeaseLookup(replica.Client, null, default)
-            .FindAsync(keys.Select(static key => new RangeSnapshotEntry(key, default, Ended)));
+        await using var target = await StartAsync("paxos");
+        var ran = await RunAsync("restore", PathOf("saved"));
 
-        Assert.Equal(keys.Select(static _ => new SavedLease(Ended, TimeSpan.Zero)), leases);
+        Assert.Equal((0, ""), (ran.Status, ran.Error));
+        Assert.Equal(TimeSpan.FromMinutes(2), (await LeaseOfAsync("gone")).TimeToLive);
+        Assert.Equal(s_hour, (await LeaseOfAsync("moved")).TimeToLive);
+        Assert.NotEqual(successor, (await LeaseOfAsync("moved")).Id);
+        Assert.Equal(0, (await target.Client.GetEntryAsync("detached"))!.Lease);
+        Assert.Equal("v", await target.Client.GetStringAsync("moved"));
+
+        async Task<Reply> EndLeaseBeforeAsync(GetLease get)
+        {
+            successor = (await client.PutAsync(new Put("moved", "later") { TimeToLive = s_hour })).GrantedLease;
+            await client.PutAsync(new Put("detached", "later"));
+            await client.SendAsync(new RevokeLease(ended));
+            return await client.SendAsync(get);
+        }
+
+        async Task<LeaseResult> LeaseOfAsync(string key)
+        {
+            var id = (await target.Client.GetEntryAsync(key))!.Lease;
+            return (LeaseResult)(await target.Client.SendAsync(new GetLease(id))).Store!;
+        }
+    }
+
+    [Fact]
+    public async Task A_replica_that_has_no_keys_yet_does_not_make_a_used_cluster_look_new()
+    {
+        await using var replica = await StartAsync("m2paxos");
+        await replica.Client.PutAsync(new Put("k", "v"));
+        Cluster.Store = DispatchProxy.Create<IPaxiClient, EmptyLocalScans>();
+        ((EmptyLocalScans)Cluster.Store).Inner = replica.Client;
+
+        var ran = await RunAsync("import", FileWith(0, Line("akka/leases/job", "1f", 60)));
+
+        Assert.Equal("imported 0; skipped 1 of locks\n", ran.Out);
     }
 
     [Fact]
@@ -199,5 +237,14 @@ public sealed class LeaseImportTests : CommandLineSpec
         Cluster.Store = replica.Client;
         Cluster.Algorithm = algorithm;
         return replica;
+    }
+
+    public class EmptyLocalScans : InterferenceTests.Interceptor
+    {
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => base.Invoke(
+            targetMethod,
+            args is [Scan { Mode: ReadMode.Any } scan, .. var rest]
+                ? [scan with { Range = KeyRange.Prefix("absent/") }, .. rest]
+                : args);
     }
 }

@@ -143,14 +143,18 @@ internal sealed class RestorePreparation(
     {
         try
         {
-            var firstKey = new Scan(KeyRange.All) { Limit = 1, KeysOnly = true, Mode = ReadMode.Any };
-            return (await call.ScanAsync(firstKey)).Entries.Count == 0;
+            // One replica can show that there are keys, even while a zone is down. It cannot show that there are none,
+            // because it may be behind, or not store them.
+            return await FindsNoKeyAsync(ReadMode.Any) && await FindsNoKeyAsync(ReadMode.Log);
         }
         catch (PaxiException fault) when (fault.Reply is { Store: StoreRefusal }
             or { FailureKind: FailureKind.PermissionDenied or FailureKind.Unsupported or FailureKind.Invalid })
         {
             return false;
         }
+
+        async Task<bool> FindsNoKeyAsync(ReadMode mode) =>
+            (await call.ScanAsync(new Scan(KeyRange.All) { Limit = 1, KeysOnly = true, Mode = mode })).Entries is [];
     }
 
     private static PaxiFailedException Failed(string error) => new(Replies.Failed(error));
