@@ -2,7 +2,9 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: paxi
+  # A container that restarts reads the current file with its pod's old arguments. If a change of the file needs other
+  # arguments or another image, change this name too.
+  name: paxi-config
 data:
   cluster.hocon: |
     paxi {
@@ -162,7 +164,7 @@ spec:
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: config
-          configMap: {name: paxi}
+          configMap: {name: paxi-config}
         - name: tmp
           emptyDir: {}
   volumeClaimTemplates:

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Xunit;
 
 namespace Paxi.Architecture.Tests;
@@ -26,6 +27,16 @@ public sealed class ProbeTests
         Assert.Matches(@"(?m)^ +rollingUpdate: null", manifest);
         Assert.Matches(@"(?m)^ +maxUnavailable: 1\b", manifest);
         Assert.DoesNotContain("AlwaysAllow", manifest, StringComparison.Ordinal);
+    }
+
+    /// <summary>Those pods pass <c>--join</c>, so with seed nodes in their file they would need a ready pod.</summary>
+    [Fact]
+    public void Kubernetes_keeps_the_file_with_which_pods_of_the_previous_release_restart()
+    {
+        var manifest = Read("kubernetes/paxi.yaml");
+        var name = Regex.Match(manifest, @"(?s)kind: ConfigMap.*?\n  name: (\S+)").Groups[1].Value;
+        Assert.NotEqual("paxi", name);
+        Assert.Contains($"configMap: {{name: {name}}}", manifest, StringComparison.Ordinal);
     }
 
     [Fact]
