@@ -4,15 +4,18 @@ namespace Paxi.Actors.Administration;
 
 /// <summary>How a <see cref="BootstrapCall"/> has ended.</summary>
 /// <param name="Last">The last answer. Unless the cluster exists, the call has timed out.</param>
-/// <param name="HasProposed">Whether a request may have had an effect.</param>
-internal sealed record BootstrapOutcome(BootstrapAnswer Last, bool HasProposed)
+/// <param name="HasProposed">Whether a replica has answered that it proposes the first epoch.</param>
+/// <param name="LacksAnswer">Whether a request got no answer, as from a replica that is loading its data.</param>
+internal sealed record BootstrapOutcome(BootstrapAnswer Last, bool HasProposed, bool LacksAnswer)
 {
     public bool Exists => Last.State == BootstrapState.Exists;
 
     public bool IsCreated => Exists && HasProposed && !Last.IsOutside;
 
+    public bool MayHaveProposed => HasProposed || LacksAnswer;
+
     /// <summary>The message for a timeout.</summary>
-    public string Problem => HasProposed
+    public string Problem => MayHaveProposed
         ? $"it is unknown whether the cluster was created: {Last.Text}. It is safe to try again"
         : $"no cluster was created: {Last.Text}";
 }
@@ -24,20 +27,21 @@ internal static class BootstrapCall
 
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(100);
 
-    /// <param name="ask">Has its own timeout. It reports a request that got no answer as proposed.</param>
+    /// <param name="ask">Has its own timeout, which it reports as <see cref="BootstrapState.Unanswered"/>.</param>
     /// <param name="timeout">No request is sent after this time.</param>
     public static async Task<BootstrapOutcome> RunAsync(
         Func<Task<BootstrapAnswer>> ask, TimeSpan timeout, CancellationToken cancellation)
     {
         using var deadline = new CancellationTokenSource(timeout);
-        var hasProposed = false;
+        var (hasProposed, lacksAnswer) = (false, false);
         while (true)
         {
             var answer = await ask().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             hasProposed |= answer.State == BootstrapState.Proposed;
+            lacksAnswer |= answer.State == BootstrapState.Unanswered;
             if (answer.State == BootstrapState.Exists || deadline.IsCancellationRequested)
             {
-                return new BootstrapOutcome(answer, hasProposed);
+                return new BootstrapOutcome(answer, hasProposed, lacksAnswer);
             }
 
             await Task.Delay(s_pause, cancellation).ConfigureAwait(false);

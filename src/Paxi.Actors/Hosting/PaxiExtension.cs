@@ -118,7 +118,7 @@ public sealed partial class PaxiExtension : IExtension
     /// </summary>
     /// <param name="timeout">How long to wait; null for 60 seconds.</param>
     /// <param name="cancellationToken">Ends the wait. The cluster may still be created.</param>
-    /// <returns>False if the cluster existed before, so that this call has changed nothing.</returns>
+    /// <returns>True if the replica has confirmed that it creates the cluster; false if one exists already.</returns>
     /// <exception cref="InvalidOperationException">This system hosts no replica.</exception>
     /// <exception cref="TimeoutException">The message says what is missing. The call can be repeated.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
@@ -140,7 +140,7 @@ public sealed partial class PaxiExtension : IExtension
             }
             catch (AskTimeoutException)
             {
-                return new(BootstrapState.Proposed, ReplicaAdmin.NoAnswer);
+                return new(BootstrapState.Unanswered, ReplicaAdmin.NoAnswer);
             }
         }
     }

@@ -108,7 +108,7 @@ internal static class BootstrapClient
                 await DisconnectAsync();
                 return fault.Outcome switch
                 {
-                    AdminOutcome.Unknown => new(BootstrapState.Proposed, fault.Message),
+                    AdminOutcome.Unknown => new(BootstrapState.Unanswered, fault.Message),
                     AdminOutcome.Denied or AdminOutcome.Forbidden => throw new DeniedException(fault.Message),
                     _ => throw new NoAnswerException(fault.Message),
                 };

@@ -1,3 +1,4 @@
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Journal;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
@@ -71,6 +72,23 @@ public sealed class BootstrapTests : CommandLineSpec
         Assert.Equal((3, "unknown"), (unknown.Status, unknown.Json.GetProperty("outcome").GetString()));
         Assert.Contains("It is safe to try again", unknown.Error, StringComparison.Ordinal);
         Assert.Equal((0, ""), (repeated.Status, repeated.Error));
+    }
+
+    [Fact]
+    public async Task It_fails_at_an_empty_replica_that_knows_of_a_cluster_in_which_it_cannot_serve()
+    {
+        await using var cluster = new TestCluster(2);
+        await cluster.StartAsync(1, 2);
+        await cluster.UntilLedAsync();
+        await cluster.StopAsync(2);
+        var self = cluster.Settings.Replicas[1];
+        Directory.Delete(ReplicaHost.DirectoryOf(cluster.Settings, self.Id), recursive: true);
+        await cluster.StartAsync(2);
+
+        var ran = await RunAsync("bootstrap", "--at", self.Rest!.Authority, "--json");
+
+        Assert.Equal((1, "failed"), (ran.Status, ran.Json.GetProperty("outcome").GetString()));
+        Assert.Contains("in which it does not serve", ran.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -55,6 +55,11 @@ internal sealed class ServerMachine(ReplicaId id, string data) : Machine(id, dat
         };
         var status = await PaxiCommandLine.RunAsync(
             ["bootstrap", "--at", _rest.Authority, "--timeout", seconds, "--json"], context, CancellationToken.None);
+        if (status == 1 && $"{error}".Contains("in which it does not serve", StringComparison.Ordinal))
+        {
+            return false;
+        }
+
         using var json = status == 0 ? JsonDocument.Parse(output.ToArray()) : throw new TimeoutException($"{error}");
         return json.RootElement.GetProperty("created").GetBoolean();
     }

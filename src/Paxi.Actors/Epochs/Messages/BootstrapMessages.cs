@@ -18,6 +18,9 @@ internal enum BootstrapState
     Proposed = 1,
 
     Exists = 2,
+
+    /// <summary>No replica sends this. The caller got no answer, so the request may have had an effect.</summary>
+    Unanswered = 3,
 }
 
 /// <param name="Text">Describes the cluster if it exists, and otherwise what is missing.</param>

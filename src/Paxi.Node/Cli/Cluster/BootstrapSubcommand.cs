@@ -84,13 +84,16 @@ internal static class BootstrapSubcommand
         if (!outcome.Exists)
         {
             context.Error.WriteLine($"{context.NameOf(Name)}: {ValueText.Escape(outcome.Problem)}");
-            return outcome.HasProposed ? ExitStatus.Undecided : ExitStatus.Failed;
+            return outcome.MayHaveProposed ? ExitStatus.Undecided : ExitStatus.Failed;
         }
 
+        var cluster = ValueText.Escape(outcome.Last.Text);
         if (outcome.Last.IsOutside)
         {
-            context.Error.WriteLine(
-                "warning: A cluster exists, but the replica that answered does not serve in it. Its log says why.");
+            context.Error.WriteLine($"{context.NameOf(Name)}: no cluster was created, because the replica that "
+                + $"answered knows of {cluster}, in which it does not serve. Its log says why. If that cluster is "
+                + "lost, stop all initial voters, empty their data directories, and start them again");
+            return ExitStatus.Failed;
         }
 
         if (isJson)
@@ -105,8 +108,13 @@ internal static class BootstrapSubcommand
             return ExitStatus.Good;
         }
 
-        var cluster = ValueText.Escape(outcome.Last.Text);
-        context.Out.WriteLine(outcome.IsCreated ? $"Created {cluster}." : $"Nothing was changed: {cluster} exists.");
+        context.Out.WriteLine(outcome switch
+        {
+            { IsCreated: true } => $"Created {cluster}.",
+            { LacksAnswer: true } => $"A request got no answer, so it is unknown whether it has created {cluster}, "
+                + "which exists.",
+            _ => $"Nothing was changed: {cluster} exists.",
+        });
         return ExitStatus.Good;
     }
 }
