@@ -43,6 +43,18 @@ internal sealed class EpochHeartbeats(
             Broadcast(withIdentity: isIdleRound);
         }
 
+        if (options.RemovesUnreachable && HasVote)
+        {
+            // A voter without this setting sends only idle heartbeats, and could be removed between two of them.
+            foreach (var voter in state.Current.Voters)
+            {
+                if (liveness.IsSilentFor(voter, options.UnreachableAfter / 2))
+                {
+                    Query(voter);
+                }
+            }
+        }
+
         if (isIdleRound && HasVote)
         {
             // A configured replica that is no member may bootstrap another cluster from an outdated configuration file.

@@ -24,6 +24,19 @@ public sealed class VoterEvictionTests : EpochComponentSpec
     }
 
     [Fact]
+    public void A_silent_voter_is_asked_for_a_heartbeat_before_it_counts_as_unreachable()
+    {
+        Start(s_evicts with { UnreachableAfter = TimeSpan.FromSeconds(5) });
+        Host.Pass(2.5);
+        Hear(B);
+
+        Parts.Heartbeats.OnInterval(isChanging: false);
+
+        Assert.Empty(Parts.Liveness.Unreachable());
+        Assert.Equal(C, Assert.Single(Host.Sent, static sent => sent.Message is EpochIdentity { Asks: true }).To);
+    }
+
+    [Fact]
     public void Three_voters_always_remain()
     {
         Start(s_evicts);
