@@ -164,7 +164,7 @@ internal sealed class ReplicaHost : IReplicaObserver
         _ = protection.Excluded.ContinueWith(excluded => _refusal.TrySetResult(excluded.Result), TaskScheduler.Default);
         if (Stored is null && (_plan.Decision.AsksForVote || start.ReplacesLostJournal))
         {
-            _ = WatchForTakenIdAsync(system);
+            _ = WatchWhileEmptyAsync(system, isFounder: start.ReplacesLostJournal);
         }
 
         return replica;
@@ -217,16 +217,20 @@ internal sealed class ReplicaHost : IReplicaObserver
         return running.Exception?.InnerException is { } fault and not SchedulerException ? fault : null;
     }
 
-    private async Task WatchForTakenIdAsync(ActorSystem system)
+    private async Task WatchWhileEmptyAsync(ActorSystem system, bool isFounder)
     {
         var record = RefusalRecord.Of(_settings, _self.Id, hasDirectory: _clusterFile is not null);
         var check = new TakenIdCheck(_self, _plan.Terms.Id, record, new NodeQuestions(system).AskAsync, _log.Warn);
+        var founder = new FounderWatch(_self, _plan.Search);
         var end = Task.WhenAny(Vote.Began, system.WhenTerminated);
-        if (await RunUntilAsync(end, ended => check.WatchAsync(Nodes, ended), default).ConfigureAwait(false)
-            is ConfigurationException taken)
+        if (await RunUntilAsync(end, WatchAsync, default).ConfigureAwait(false) is ConfigurationException refusal)
         {
-            _refusal.TrySetResult(taken.Message);
+            _refusal.TrySetResult(refusal.Message);
         }
+
+        Task WatchAsync(CancellationToken ended) => isFounder
+            ? check.WatchAsync(() => founder.WithSeeds([.. Nodes()]), founder.OnCluster, ended)
+            : check.WatchAsync(Nodes, static _ => { }, ended);
 
         IEnumerable<Address> Nodes() =>
             _plan.Contacts.Union(_plan.Seeds).Union(Addresses.Current.Replicas.Select(static one => one.Remote));

@@ -62,8 +62,10 @@ internal sealed class TakenIdCheck(
     /// Repeats the check while an empty replica waits to be admitted, because the voter may have been restarting
     /// during the first one. It ends only with an exception.
     /// </summary>
+    /// <param name="onCluster">Gets each description of a cluster in which the ID is not taken.</param>
     /// <exception cref="ConfigurationException">The ID is taken.</exception>
-    public async Task WatchAsync(Func<IEnumerable<Address>> nodes, CancellationToken cancellation)
+    public async Task WatchAsync(
+        Func<IEnumerable<Address>> nodes, Action<ClusterInfo> onCluster, CancellationToken cancellation)
     {
         while (true)
         {
@@ -74,6 +76,7 @@ internal sealed class TakenIdCheck(
             {
                 await RunAsync(cluster.Find(self.Id)?.Remote, cluster.Deployment, refusesUnknown: false, cancellation)
                     .ConfigureAwait(false);
+                onCluster(cluster);
             }
         }
     }

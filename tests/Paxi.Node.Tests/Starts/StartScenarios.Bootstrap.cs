@@ -82,6 +82,35 @@ public abstract partial class StartScenarios
     }
 
     [Theory]
+    [InlineData(false)]
+    [ExtendedData(true)]
+    public async Task A_single_initial_voter_at_a_new_address_stops_when_it_finds_a_cluster_and_then_joins(
+        bool isRemoved)
+    {
+        var all = AddZones(3);
+        var (founder, seeds, successor) = (all[0], all[1..], Add(1));
+        var setup = Together(all).With($"initial-voters = [\"{founder.Id}\"]");
+        await BootstrapAsync(setup, founder);
+        await RunAsync(setup, seeds);
+        if (isRemoved)
+        {
+            await seeds[0].RemoveVoterAsync(founder.Id);
+        }
+
+        await Task.WhenAll(seeds.Select(seed => UntilVotersAsync(seed, isRemoved ? seeds : all)));
+        await StopAsync(all);
+        await successor.StartAsync(setup);
+        await UntilWaitingForRequestAsync(successor);
+
+        await StartAsync(setup, seeds);
+
+        await UntilHeldBackAsync(
+            successor, async () => Has(await successor.WhyStoppedAsync(), "to join that cluster"), "is stopped");
+        await RunAsync(setup, successor);
+        Assert.Equal(Value, await successor.GetAsync(Key));
+    }
+
+    [Theory]
     [InlineData(true)]
     [ExtendedData(false)]
     public async Task A_replica_that_lists_only_itself_waits_for_a_request(bool isSeedNode)
