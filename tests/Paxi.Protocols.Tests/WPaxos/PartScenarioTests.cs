@@ -15,6 +15,7 @@ public sealed class PartScenarioTests
 {
     private const string Repeated = "recoveries that repeated a joint round";
     private const string Aborted = "recoveries that aborted a record";
+    private const string LocalKeys = "t/a t/b t/c";
 
     [Theory]
     [InlineData("a b c", "2 2 2", Repeated)]
@@ -105,30 +106,48 @@ public sealed class PartScenarioTests
         Assert.Equal("2 2 2", cluster.Read("1.3", "a b c"));
     }
 
-    /// <summary>Phase 1 of these keys needs zone 3. The sweep of another key begins the next epoch.</summary>
     [Theory]
     [InlineData("t/a t/b t/c")]
     [InlineData("t/b")]
     public void A_joint_round_continues_in_the_next_epoch_while_phase_1_has_no_quorum(string voted)
     {
-        const string Keys = "t/a t/b t/c";
-        using var cluster = new PartCluster(new ClusterOptions
-        {
-            ZoneSizes = [3, 1, 1],
-            IsNew = true,
-            Settings = $$"""{{EagerSweeps}}, grid.fz = 1, placement = [{ prefix = "t/", fz = 0 }]""",
-        });
-        cluster.Do("1.1", SetAll(Keys, "0"));
-        cluster.Do("2.1", new Set("gone", "1"));
-        cluster.Simulated.CrashZone(3);
-        cluster.Pass(2);
-        cluster.Do("2.1", new Delete("gone"));
-        var replies = BeginWithoutAnswers(cluster, Keys, voted);
-        Assert.Empty(cluster.Erased);
-        cluster.Until(() => cluster.Erased.Count > 0);
-        cluster.Pass(0.1);
+        using var cluster = CreateBeforeSweepWithoutZone3();
+        var replies = BeginWithoutAnswers(cluster, LocalKeys, voted);
+        AwaitSweep(cluster);
 
-        AssertCommitsWithoutPhase1(cluster, Keys, replies);
+        AssertCommitsWithoutPhase1(cluster, LocalKeys, replies);
+    }
+
+    /// <summary>An actor that is stopped does not handle the messages in its mailbox.</summary>
+    [Theory]
+    [InlineData("t/a")]
+    [InlineData("t/b")]
+    [InlineData("t/b t/c")]
+    [InlineData("t/a t/b t/c")]
+    public void A_joint_round_continues_in_the_next_epoch_if_some_parts_were_not_yet_proposed(string unproposed)
+    {
+        using var cluster = CreateBeforeSweepWithoutZone3();
+        cluster.Do("1.1", SetAll(LocalKeys, "1"));
+        var replies = BeginWithUnhandledMessages(cluster, message =>
+            message is Put { Share: { } part } put
+            && unproposed.Contains($"{(put.Batch.IsNoOp ? part.Places[^1] : part.Primary).Object}"));
+        AwaitSweep(cluster);
+
+        AssertCommitsWithoutPhase1(cluster, LocalKeys, replies);
+    }
+
+    [Fact]
+    public void A_joint_round_continues_in_the_next_epoch_if_only_the_owner_actors_knew_its_decision()
+    {
+        using var cluster = CreateBeforeSweepWithoutZone3();
+        cluster.Do("1.1", SetAll(LocalKeys, "1"));
+
+        // The coordinator's own acceptor does not have the parts either.
+        cluster.IsLost = static message => message is { Topic: Topic.Proposal, To: "1.1" };
+        var replies = BeginWithUnhandledMessages(cluster, static message => message is DecidedInOrder or PutDone);
+        AwaitSweep(cluster);
+
+        AssertCommitsWithoutPhase1(cluster, LocalKeys, replies);
     }
 
     [Theory]
@@ -193,6 +212,44 @@ public sealed class PartScenarioTests
         cluster.IsLost = message => message is { Topic: Topic.Votes, To: "1.1" }
             || (message is { Topic: Topic.Proposal, From: "1.1", To: not "1.1" } && !voted.Contains(message.Key));
         return cluster.Begin("1.1", SetAll(keys, "2") with { Timeout = TimeSpan.FromSeconds(seconds) });
+    }
+
+    /// <summary>Like <see cref="BeginWithoutAnswers"/>, but some messages between the actors of 1.1 are lost.</summary>
+    private static List<Reply> BeginWithUnhandledMessages(PartCluster cluster, Predicate<object> isUnhandled)
+    {
+        // A message can only be replaced. Neither replacement has an effect while the keys are reserved.
+        var system = cluster.Simulated.Node("1.1").System;
+        system.Intercept = (_, envelope) => isUnhandled(envelope.Message)
+            ? new(envelope.Message is Put ? Rest.Instance : new DoubtEnded(default), envelope.Sender)
+            : envelope;
+        var replies = cluster.Begin("1.1", SetAll(LocalKeys, "2") with { Timeout = TimeSpan.FromSeconds(30) });
+        system.Intercept = null;
+        cluster.IsLost = static message => message is { Topic: Topic.Votes, To: "1.1" };
+        return replies;
+    }
+
+    /// <summary>Phase 1 of the local keys needs zone 3. The sweep of another key soon begins the next epoch.</summary>
+    private static PartCluster CreateBeforeSweepWithoutZone3()
+    {
+        var cluster = new PartCluster(new ClusterOptions
+        {
+            ZoneSizes = [3, 1, 1],
+            IsNew = true,
+            Settings = $$"""{{EagerSweeps}}, grid.fz = 1, placement = [{ prefix = "t/", fz = 0 }]""",
+        });
+        cluster.Do("1.1", SetAll(LocalKeys, "0"));
+        cluster.Do("2.1", new Set("gone", "1"));
+        cluster.Simulated.CrashZone(3);
+        cluster.Pass(2);
+        cluster.Do("2.1", new Delete("gone"));
+        return cluster;
+    }
+
+    private static void AwaitSweep(PartCluster cluster)
+    {
+        Assert.Empty(cluster.Erased);
+        cluster.Until(() => cluster.Erased.Count > 0);
+        cluster.Pass(0.1);
     }
 
     private static void CrashAfterVotes(PartCluster cluster, string voted)

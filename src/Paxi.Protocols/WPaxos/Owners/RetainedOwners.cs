@@ -14,6 +14,9 @@ internal sealed record RetainedOwners(
     /// <summary>The objects that still have to return to their home zones.</summary>
     public ObjectKey[] AwayFromHome { get; init; } = [];
 
+    /// <summary>The parts of the joint rounds in progress, whether or not their actors have proposed them.</summary>
+    public Proposal[] Parts { get; init; } = [];
+
     /// <summary>
     /// Prepares the owned objects to continue from the learner's executed slots. An owner must never propose two values
     /// for a slot in one ballot, so it gives an object up unless all its later proposals are known.
@@ -21,8 +24,9 @@ internal sealed record RetainedOwners(
     public void Align(List<ObjectKey> erased, Func<ObjectKey, long> executedOf, Func<Place, Proposal?> voteAt)
     {
         erased.ForEach(Table.Erase);
-        var decided = Unexecuted.ToLookup(static proposal => proposal.Place);
+        var known = Unexecuted.Concat(Parts).ToLookup(static proposal => proposal.Place);
         var stopped = Table.TakeStopped();
+        AddUnproposedParts(stopped);
         foreach (var key in Unexecuted.Select(static proposal => proposal.Place.Object))
         {
             var row = Table[key];
@@ -32,9 +36,26 @@ internal sealed record RetainedOwners(
         foreach (var (key, owner) in stopped)
         {
             if (Table[key] is { IsOwned: true } row && (owner?.Ballot != row.Ballot
-                || !TryResume(key, owner, executedOf(key), place => decided[place].FirstOrDefault() ?? voteAt(place))))
+                || !TryResume(key, owner, executedOf(key), place => known[place].FirstOrDefault() ?? voteAt(place))))
             {
                 Table[key] = OwnerRow.Seen(row.Ballot, TimeSpan.Zero);
+            }
+        }
+    }
+
+    /// <summary>
+    /// An actor may have stopped before it handled its <see cref="Put"/>. Without that part, the recovery would have to
+    /// give up all objects of the round (rule 6 in WPaxosMessages.cs).
+    /// </summary>
+    private void AddUnproposedParts(Dictionary<ObjectKey, StoppedOwner?> stopped)
+    {
+        foreach (var part in Parts)
+        {
+            var (key, ballot, slot) = part.Place;
+            if (stopped.GetValueOrDefault(key) is { Open: [] } owner && owner.Ballot == ballot
+                && owner.Decided == slot - 1)
+            {
+                stopped[key] = owner with { IsAtRest = false, Open = [part] };
             }
         }
     }

@@ -231,7 +231,8 @@ internal sealed class RouterActor : RoleActor
         _shared.Counts.ShowOwned(0);
         var retained = new RetainedOwners(
             _owners.Table, _neighbours, _leases, _shared.Contended, _shared.LastRound, _announcer.Unexecuted());
-        RetainedTables.Keep(_context, retained with { AwayFromHome = _returns.ToArray() });
+        RetainedTables.Keep(
+            _context, retained with { AwayFromHome = _returns.ToArray(), Parts = _coordinator.PartsInProgress() });
     }
 
     private void OnPropose(Propose propose)

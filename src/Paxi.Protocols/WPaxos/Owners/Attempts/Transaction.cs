@@ -47,6 +47,9 @@ internal abstract class Transaction(long number, ObjectKey[] objects, int failur
     /// <summary>The objects in which a proposal of the current step is undecided.</summary>
     public SortedSet<ObjectKey> Undecided { get; } = [];
 
+    /// <summary>The parts of its joint round, and the batch of the primary's slot; null until that begins.</summary>
+    public (Share[] Parts, Batch Commands)? Round { get; set; }
+
     /// <summary>For each reserved object, the place that is this many slots after its last decided one.</summary>
     public Place[] Places(int after) =>
         [.. Reserved.Select(reserved => new Place(reserved.Object, reserved.Ballot, reserved.Decided + after))];

@@ -15,9 +15,10 @@ internal sealed class JointRounds(IAttemptHost host, OwnerPool owners)
     public void Begin(Transaction attempt, Share[] parts, Batch commands)
     {
         attempt.Step = new Voting();
+        attempt.Round = (parts, commands);
         for (var index = 0; index < parts.Length; index++)
         {
-            host.Propose(attempt, index, index == 0 ? commands : Batch.NoOp, parts[index], isJoint: true);
+            host.Propose(attempt, index, BatchOf(index, commands), parts[index], isJoint: true);
         }
 
         // Failing would give up the ballots, and phase 1 may need more zones than this round does.
@@ -42,6 +43,14 @@ internal sealed class JointRounds(IAttemptHost host, OwnerPool owners)
             Array.ForEach(attempt.Objects, key => owners.Tell(key, voting.Quorums[key]));
         }
     }
+
+    /// <summary>What the owner actors propose for the attempt's joint round; empty if it has none.</summary>
+    public static IEnumerable<Proposal> ProposalsOf(Transaction attempt) => attempt.Round is var (parts, commands)
+        ? attempt.Places(after: 1).Select((place, index) =>
+            new Proposal(place, BatchOf(index, commands), parts[index], Decided: place.Slot - 1))
+        : [];
+
+    private static Batch BatchOf(int index, Batch commands) => index == 0 ? commands : Batch.NoOp;
 
     /// <summary>Every part must get a quorum.</summary>
     private sealed record Voting : TransactionStep

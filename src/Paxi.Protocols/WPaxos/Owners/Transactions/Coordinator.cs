@@ -96,6 +96,9 @@ internal sealed class Coordinator(
 
     private TwoPhaseCommit TwoPhase => field ??= new(this, router, owners);
 
+    /// <summary>The parts of the joint rounds in progress.</summary>
+    public Proposal[] PartsInProgress() => [.. _running.Values.SelectMany(JointRounds.ProposalsOf)];
+
     /// <summary>Returns false if the message is not about a transaction.</summary>
     public bool Receive(object message)
     {
