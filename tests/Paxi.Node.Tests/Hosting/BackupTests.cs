@@ -159,7 +159,10 @@ public sealed class BackupTests
         string verb, string settings, int ttl = 0)
     {
         const int Quota = 1 << 20;
-        await using var cluster = new TestCluster(2, $"{settings}, journal = memory, store.quota = {Quota}");
+
+        // A replica counts each attempt of a write until it answers, and the estimate is for one attempt.
+        await using var cluster = new TestCluster(
+            2, $"{settings}, journal = memory, store.quota = {Quota}, client.retry-interval = 9s");
         var protocol = new ClusterProtocol(cluster.Settings.Algorithm == "paxos" ? null : cluster.Settings);
         var (keys, needs) = (new List<ExportedKey>(), new ExportNeeds());
         while (RestoreQuota.NeededBy(needs, protocol) <= Quota)
