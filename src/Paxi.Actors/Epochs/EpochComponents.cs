@@ -37,10 +37,11 @@ internal sealed class EpochComponents
             () => context.IsDiskStalled);
         InSync = new(state, options, Peers, Journals, Liveness);
         var electionTimeout = context.Settings.GetTimeSpan("election-timeout");
-        Proposer = new(host, state, options, acceptor, random, () => context.DiskAllowance(electionTimeout));
+        var rules = new MembershipRules(host, state, options, quorumsOf, Peers, Journals, InSync);
+        Proposer = new(
+            host, state, options, acceptor, rules.HasNewMajority, random, () => context.DiskAllowance(electionTimeout));
 
         var roles = new RoleControl(host, state, quorumsOf);
-        var rules = new MembershipRules(host, state, options, quorumsOf, Peers, Journals, InSync);
         var probe = new QuorumProbe(host, state, options, Journals, rules);
         var report = new LostJournalReport(state, options, store, changesMembers, Journals);
         Conflicts = new(host, state, options, configured, Journal, Journals, foreignPeers, Heartbeats, roles);
@@ -56,7 +57,7 @@ internal sealed class EpochComponents
         Sweep = new(state);
         Floors = new(host, state, new QuorumProbe(host, state, options, Journals, rules));
         Upgrade = new(host, state, options, Journals, Heartbeats, Peers);
-        var maintenance = new EpochMaintenance(state, options, acceptor, Journals, Liveness, InSync);
+        var maintenance = new EpochMaintenance(state, options, acceptor, Voter, Journals, Liveness, InSync, rules);
         Planner = new(state, Proposer, Changer, Replacement, Bootstrap, Sweep, Upgrade, Floors, maintenance);
         Missed = new(host, state, options, store, roles);
         Activator = new(host, state, Peers, Heartbeats, roles, Conflicts, Removal, Changer, Missed);

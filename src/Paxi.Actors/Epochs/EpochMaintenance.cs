@@ -5,17 +5,21 @@ namespace Paxi.Actors.Epochs;
 /// complete a proposal that was left undecided.
 /// </summary>
 internal sealed class EpochMaintenance(
-    IEpochState state, EpochOptions options, EpochAcceptor acceptor, MemberJournals journals, VoterLiveness liveness,
-    InSyncSet inSync)
+    IEpochState state, EpochOptions options, EpochAcceptor acceptor, EpochVoter voter, MemberJournals journals,
+    VoterLiveness liveness, InSyncSet inSync, MembershipRules rules)
 {
     /// <summary>
     /// An accepted epoch that must not stay undecided. A replica that has accepted one grants no leases to the replicas
-    /// that it drops. And a forgotten change of the placement or the format version could be completed days later, by
-    /// the proposal that ends a sweep (the erasure of deleted keys).
+    /// that it drops. And a forgotten change of the voters, the placement or the format version could be completed days
+    /// later, by the proposal that ends a sweep (the erasure of deleted keys).
     /// </summary>
-    private Epoch? Undecided =>
-        options.HasInSyncSet || acceptor.Vote.Epoch?.Placement is not null
-        || acceptor.Vote.Epoch?.Level > state.Current.Level ? acceptor.Vote.Epoch : null;
+    private Epoch? Undecided => acceptor.Vote.Epoch switch
+    {
+        null => null,
+        var vote when options.HasInSyncSet => vote,
+        { IsJoint: true } joint => rules.HasHeardQuorums(joint, since: voter.VotedAt) ? joint : null,
+        var vote => vote.Placement is not null || vote.Level > state.Current.Level ? vote : null,
+    };
 
     public Epoch? NextEpoch() => journals.NextEpoch() ?? inSync.NextEpoch() ?? Undecided;
 
@@ -25,7 +29,7 @@ internal sealed class EpochMaintenance(
     {
         if (journals.NextEpoch() is not null)
         {
-            firstProposer = state.Current.Voters.First(voter => journals.JournalOf(voter) != 0);
+            firstProposer = state.Current.Voters.First(member => journals.JournalOf(member) != 0);
             return true;
         }
 

@@ -113,6 +113,30 @@ internal sealed class MembershipRules(
         string Show(ReplicaId member) => journals.HasLost(member) ? $"{member} (whose journal is lost)" : $"{member}";
     }
 
+    /// <summary>Whether the running replicas that were heard since that time pass <see cref="CheckQuorums"/>.</summary>
+    public bool HasHeardQuorums(Epoch joint, TimeSpan since)
+    {
+        var recently = host.Now - options.MaxSilence;
+        var from = since > recently ? since : recently;
+
+        // The removal of a lost zone does not wait if that zone returns. The later it ended, the more it would lose.
+        var needed = joint.Generation.PendingLoss is null ? joint.Members : joint.Voters;
+        return CheckQuorums(joint, [.. needed.Where(member => IsHeardWithVote(joint, member, from))]) is null;
+    }
+
+    /// <summary>
+    /// Whether a majority of the new voters is running. Without it, the joint epoch could not even be rolled back.
+    /// </summary>
+    /// <param name="hasPromised">Whether a current voter has answered the running proposal.</param>
+    public bool HasNewMajority(Epoch joint, Func<ReplicaId, bool> hasPromised)
+    {
+        // A replica without a vote gives no promise, but sends a heartbeat in every interval.
+        var since = host.Now - (SilentIntervals * options.HeartbeatInterval);
+        var running = joint.Voters.Count(
+            voter => joint.Before.Contains(voter) ? hasPromised(voter) : IsHeardWithVote(joint, voter, since));
+        return 2 * running > joint.Voters.Length;
+    }
+
     /// <summary>Whether one more reachable replica could make <see cref="CheckQuorums"/> refuse the change.</summary>
     public bool ReliesOnSilence(Epoch joint, ImmutableArray<ReplicaId> reachable) =>
         joint.Generation.PendingLoss is not null || GroupsWithoutPhase1(joint, reachable).Any();
@@ -171,6 +195,10 @@ internal sealed class MembershipRules(
             ? "no majority of the members answers"
             : $"{string.Join(", ", late)} {(late.Length == 1 ? "has" : "have")} not caught up";
     }
+
+    /// <summary>A replica that has lost its journal since the joint epoch was planned has no vote in it.</summary>
+    private bool IsHeardWithVote(Epoch joint, ReplicaId member, TimeSpan since) => member == state.Self
+        || (peers.HeardAt(member) >= since && joint.ListsJournal(member, journals.JournalOf(member)));
 
     private string? FindOutdated(ImmutableArray<ReplicaId> voters) =>
         voters.Except(state.Current.Voters).Where(journals.IsOutdated).ToArray() is [_, ..] outdated

@@ -67,6 +67,10 @@ namespace Paxi.Actors.Epochs;
 // n + 2 (PendingRemoval.cs). A protocol with an in-sync replica set needs neither A nor B: its decisions involve
 // every member of that set, which keeps a complete member, and new voters join the set later (InSyncSet.cs).
 //
+// A driver that fails may leave a vote for the joint epoch, which any later proposal in that slot can find. A replica
+// with such a vote completes the change as soon as it has heard the quorums that the change needs
+// (EpochMaintenance.cs). No proposer adopts the vote while a majority of the new voters is missing (EpochProposal.cs).
+//
 // Placement. An epoch may give each key prefix quorums of its own (Placement.cs). The rules change by the same two
 // steps, with the same voters. The argument holds for each key separately, so A and B must hold for each pair of an old
 // and a new rule that share keys (KeyGroup.cs), unless both have the same quorums.

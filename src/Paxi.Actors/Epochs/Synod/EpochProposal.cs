@@ -2,16 +2,22 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Epochs;
 
+/// <summary>Whether a majority of the new voters of a joint epoch is running.</summary>
+/// <param name="hasPromised">Whether a current voter has answered the running proposal.</param>
+internal delegate bool NewMajorityCheck(Epoch joint, Func<ReplicaId, bool> hasPromised);
+
 /// <summary>One attempt to get an epoch decided: both phases of single-decree Paxos in one ballot.</summary>
 /// <param name="ballot">A ballot above all that this replica has seen in the slot.</param>
-/// <param name="wanted">The epoch to propose if no acceptor reports a vote.</param>
+/// <param name="wanted">The epoch to propose if a quorum of acceptors reports no vote.</param>
 /// <param name="majority">
 /// The quorums of the previous epoch. Phase 1 also needs the proposer's own promise, so that it never reuses a ballot
 /// after a restart.
 /// </param>
-internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem majority)
+internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem majority, NewMajorityCheck hasNewMajority)
 {
+    private readonly Epoch _wanted = wanted;
     private VoteSet _promises;
+    private VoteSet _promisesWithoutVote;
     private VoteSet _votes;
     private Ballot _highestVoted;
 
@@ -19,10 +25,15 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
 
     public long Number => Value.Number;
 
-    /// <summary>The reported vote with the highest ballot, or the wanted epoch if there is none.</summary>
+    /// <summary>The vote with the highest ballot in the quorum of phase 1, or else the wanted epoch.</summary>
     public Epoch Value { get; private set; } = wanted;
 
     public bool IsAccepting { get; private set; }
+
+    /// <summary>Whether phase 2 waits because <see cref="Value"/> is a joint epoch that could not end.</summary>
+    public bool IsBlocked => !IsAccepting && HasPhase1Quorum;
+
+    private bool HasPhase1Quorum => HasPromised(ballot.Owner) && majority.IsPhase1Quorum(_promises);
 
     /// <returns>True if this promise completes phase 1, so that the caller must begin phase 2.</returns>
     public bool Promise(EpochPromise promise)
@@ -39,7 +50,12 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
         }
 
         _promises = _promises.With(member);
-        return IsAccepting = _promises.Contains(majority.IndexOf(ballot.Owner)) && majority.IsPhase1Quorum(_promises);
+        if (promise.Vote is null)
+        {
+            _promisesWithoutVote = _promisesWithoutVote.With(member);
+        }
+
+        return IsAccepting = HasPhase1Quorum && TryChooseValue();
     }
 
     /// <returns>True if this vote completes the quorum that decides the epoch.</returns>
@@ -60,5 +76,29 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
 
         _votes = _votes.With(member);
         return majority.IsPhase2Quorum(_votes);
+    }
+
+    private bool HasPromised(ReplicaId voter) => majority.IndexOf(voter) is >= 0 and var at && _promises.Contains(at);
+
+    /// <summary>
+    /// A reported joint epoch may be much older than the probe that allowed it. If it could not end now, it would stop
+    /// a cluster that still has its quorums, so the proposal waits for further promises instead.
+    /// </summary>
+    private bool TryChooseValue()
+    {
+        var isReportedJoint = Value.IsJoint && _highestVoted > Ballot.Zero;
+        if (!isReportedJoint || hasNewMajority(Value, HasPromised))
+        {
+            return true;
+        }
+
+        // Phase 1 may use any quorum of promises. One without a vote shows that no lower ballot can decide an epoch.
+        if (Value != _wanted && majority.IsPhase1Quorum(_promisesWithoutVote))
+        {
+            Value = _wanted;
+            return true;
+        }
+
+        return false;
     }
 }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Epochs;
@@ -6,8 +7,8 @@ namespace Paxi.Actors.Epochs;
 /// <summary>The Paxos proposer for the next epoch (see EpochMessages.cs). It picks ballots and times retries.</summary>
 /// <param name="diskAllowance">How much longer one phase takes while disks are slow.</param>
 internal sealed class EpochProposer(
-    IEpochHost host, IEpochState state, EpochOptions options, EpochAcceptor acceptor, Random random,
-    Func<TimeSpan> diskAllowance)
+    IEpochHost host, IEpochState state, EpochOptions options, EpochAcceptor acceptor, NewMajorityCheck hasNewMajority,
+    Random random, Func<TimeSpan> diskAllowance)
 {
     private const string Timer = "propose";
 
@@ -17,6 +18,7 @@ internal sealed class EpochProposer(
     private EpochProposal? _proposal;
     private Ballot _highestBallot = acceptor.Vote.Promised;
     private int _timeoutDoublings;
+    private long _lastBlockedSlot;
 
     /// <summary>Whether a proposal is running or scheduled.</summary>
     public bool IsBusy => _proposal is not null || host.IsTimerActive(Timer);
@@ -32,13 +34,14 @@ internal sealed class EpochProposer(
             EpochInvariants.Check(state.Current, wanted);
         }
 
+        WarnIfBlocked();
         _highestBallot = Ballot.Max(_highestBallot, acceptor.Vote.Promised).Next(state.Self);
 
         // ClusterBootstrap.cs explains why the first epoch needs every voter in both phases.
         var quorums = state.IsNew
             ? QuorumSystem.Of(state.Current.Voters, phase1: QuorumRule.All, phase2: QuorumRule.All)
             : state.Majority;
-        _proposal = new EpochProposal(_highestBallot, wanted, quorums);
+        _proposal = new EpochProposal(_highestBallot, wanted, quorums, hasNewMajority);
         host.Send(state.Current.Members, new EpochPrepare(state.Self, wanted.Number, _highestBallot));
 
         // The jitter separates dueling proposers, and the doubling gives answers over slow links time to arrive.
@@ -85,6 +88,18 @@ internal sealed class EpochProposer(
         if (reject.Number == acceptor.Vote.Number && reject.Promised.Counter < EpochOptions.MaxCounter)
         {
             Observe(reject.Promised);
+        }
+    }
+
+    private void WarnIfBlocked()
+    {
+        if (_proposal is { IsBlocked: true, Value: var joint } && joint.Number != _lastBlockedSlot)
+        {
+            _lastBlockedSlot = joint.Number;
+            host.Log.Warning(
+                "An interrupted change ({0}) may have been decided, but no majority of its new voters answers {1}. "
+                    + "Other changes and the erasure of deleted keys wait for it. Start the replicas that are down.",
+                joint, state.Self);
         }
     }
 

@@ -14,6 +14,9 @@ internal sealed class EpochVoter(
     /// <summary>How many requests were invalid, or arrived while this replica was not allowed to vote.</summary>
     public long Refused { get; private set; }
 
+    /// <summary>When this replica first voted for the epoch of its vote; zero if that was before its start.</summary>
+    public TimeSpan VotedAt { get; private set; }
+
     public void OnPrepare(EpochPrepare prepare)
     {
         // A founder that has lost its disk repeats its ballots, with another epoch. Each ballot must have one epoch.
@@ -33,6 +36,11 @@ internal sealed class EpochVoter(
     {
         if (MayVote(accept.From, accept.Epoch.Number, accept.Ballot) && !leases.TryDefer(accept))
         {
+            if (accept.Epoch != acceptor.Vote.Epoch)
+            {
+                VotedAt = host.Now;
+            }
+
             ReplyWhenDurable(accept.From, acceptor.Accept(accept));
         }
     }

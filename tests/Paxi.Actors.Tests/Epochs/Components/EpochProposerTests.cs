@@ -20,6 +20,42 @@ public sealed class EpochProposerTests : EpochComponentSpec
         Assert.Equal(wanted, Parts.Proposer.OnAccepted(new EpochAccepted(C, 2, ballot)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_joint_epoch_that_could_not_end_is_discarded_only_by_a_majority_without_a_vote(bool hasSecondVote)
+    {
+        Start();
+        var (wanted, joint) = (EpochOf(2, [A, B, C]), Current.ToJoint([A, D]));
+        var (ballot, earlier) = (new Ballot(2, A), new Ballot(1, B));
+        Parts.Proposer.Observe(earlier);
+        Parts.Proposer.Propose(wanted);
+        Parts.Proposer.OnPromise(new EpochPromise(A, 2, ballot, Ballot.Zero, null));
+        Parts.Proposer.OnPromise(new EpochPromise(B, 2, ballot, earlier, joint));
+        Assert.Null(Parts.Proposer.InPhase2);
+
+        Parts.Proposer.OnPromise(
+            hasSecondVote ? new(C, 2, ballot, earlier, joint) : new(C, 2, ballot, Ballot.Zero, null));
+        Assert.Equal(hasSecondVote ? null : wanted, Parts.Proposer.InPhase2);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_new_voter_counts_only_with_the_journal_that_the_joint_epoch_lists(bool hasThatJournal)
+    {
+        Start();
+        var identity = Current.Identity!.With(D, JournalOf(D) + (hasThatJournal ? 0UL : 1UL));
+        var joint = Current.ToJoint([A, D]) with { Identity = identity };
+        var (ballot, earlier) = (new Ballot(2, A), new Ballot(1, B));
+        Hear(D);
+        Parts.Proposer.Observe(earlier);
+        Parts.Proposer.Propose(EpochOf(2, [A, B, C]));
+        Parts.Proposer.OnPromise(new EpochPromise(A, 2, ballot, Ballot.Zero, null));
+        Parts.Proposer.OnPromise(new EpochPromise(B, 2, ballot, earlier, joint));
+        Assert.Equal(hasThatJournal ? joint : null, Parts.Proposer.InPhase2);
+    }
+
     [Fact]
     public void A_retry_has_a_higher_ballot_than_a_rejection_and_a_longer_timeout()
     {

@@ -1,0 +1,114 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Links;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>Only the driver of a change, 1.1, has voted for its joint epoch, and then restarts.</summary>
+[Trait("Category", "medium")]
+public sealed class UndecidedChangeTests : SweepScenario
+{
+    private static readonly ReplicaId s_driver = new(1, 1), s_second = new(2, 1), s_third = new(3, 1);
+    private static readonly ReplicaId s_spare = new(4, 1);
+
+    private Epoch Newest => Cluster.Epochs.Newest;
+
+    [Fact]
+    public void The_change_is_completed_without_another_proposal()
+    {
+        Start();
+        Interrupt(() => Cluster.ChangeMembers(s_driver, [], [s_third]));
+
+        Until(() => Newest is { IsJoint: false, Voters.Length: 2 });
+        Do("1.1", new Set("k", Value()));
+    }
+
+    [Fact]
+    public void The_end_of_a_sweep_enters_no_joint_epoch_that_could_not_end()
+    {
+        Start();
+        Interrupt(() => Cluster.ChangeMembers(s_driver, [], [s_third]));
+        Cluster.Node("2.1").Crash();
+        Bury("gone");
+        Until(() => IsSealed("1.1"));
+        Pass(30);
+
+        Do("3.1", new Set("k", Value()));
+        Assert.False(Newest.IsJoint);
+
+        Cluster.Node("2.1").Start();
+        Until(() => Newest is { IsJoint: false, Voters.Length: 2 });
+        Do("1.1", new Set("gone", Value()));
+    }
+
+    [Fact]
+    public void A_majority_without_the_vote_discards_a_change_whose_new_voter_is_gone()
+    {
+        Start();
+        Cluster.StartSpares();
+        Pass(1);
+        Interrupt(() => Cluster.ChangeMembers(s_driver, [s_spare], [s_second, s_third]));
+        Cluster.Node("4.1").Crash();
+
+        BuryAndSweep("gone");
+        Assert.Equal([s_driver, s_second, s_third], Newest.Members.ToArray());
+        Do("3.1", new Set("gone", Value()));
+    }
+
+    [Fact]
+    public void A_change_of_the_placement_waits_for_the_zone_that_it_needs()
+    {
+        Start();
+        var wanted = new Placement(1, 0, [new PlacementRule("far/", [3], 0)]);
+        Interrupt(() => Cluster.ChangePlacement(s_driver, wanted));
+        Cluster.Node("3.1").Crash();
+        Pass(30);
+
+        Assert.False(Newest.IsJoint);
+        Do("1.1", new Set("far/k", Value()));
+
+        Cluster.Node("3.1").Start();
+        Until(() => !Newest.IsJoint && Newest.Placement == wanted);
+    }
+
+    private static bool IsAccept(object sent) =>
+        sent is Envelope envelope && envelope.Messages.OfType<EpochAccept>().Any();
+
+    private void Interrupt(Action request)
+    {
+        var before = Newest;
+        var links = Array.ConvertAll([s_second, s_third], to => Cluster.Network.Link(s_driver, to));
+        Array.ForEach(links, static link => link.IsHeld = true);
+        request();
+        Until(() =>
+        {
+            foreach (var link in links)
+            {
+                while (link.HeldCount > 0 && !IsAccept(link.Held[0]))
+                {
+                    link.Deliver();
+                }
+            }
+
+            return links.All(static link => link.HeldCount > 0);
+        });
+
+        // The driver stores its own vote.
+        Pass(0.1);
+        Cluster.Node("1.1").Crash();
+        foreach (var link in links)
+        {
+            while (link.HeldCount > 0)
+            {
+                link.Drop();
+            }
+
+            link.IsHeld = false;
+        }
+
+        Cluster.Node("1.1").Start();
+        Assert.Equal(before, Newest);
+    }
+}
