@@ -266,7 +266,7 @@ public sealed partial class PaxiExtension : IExtension
 
         settings.Access.RequireTokens();
         var (self, protocol, log) = (address with { Rest = null }, options.Protocol, _start.Log);
-        Exposure.Check(settings, [self with { Etcd = null }], _system.Settings.Config);
+        Exposure.Check(settings, self with { Etcd = null }, _system);
         StartAdvice.ForSettings(settings, [self], _system.Settings.Config).ToList().ForEach(log.Warn);
         var machine = options.StateMachine ?? (() => ReplicaHost.CreateStore(settings));
         var journal = new Lazy<IJournalStore>(() =>

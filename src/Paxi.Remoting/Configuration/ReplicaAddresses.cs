@@ -152,11 +152,6 @@ internal static class ReplicaAddresses
     public static bool HasAkkasTls(Config config) =>
         !config.IsEmpty && config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl");
 
-    /// <summary>Whether Akka's own TLS, if it is enabled, admits only callers with a valid certificate.</summary>
-    internal static bool AkkasTlsChecksCallers(Config config) =>
-        !config.GetBoolean("akka.remote.dot-netty.tcp.ssl.suppress-validation")
-        && config.GetBoolean("akka.remote.dot-netty.tcp.ssl.require-mutual-authentication", true);
-
     /// <summary>Parses the address of a node's actor system, from the configuration or <c>--join</c>.</summary>
     /// <param name="key">Key and value as written, for the message.</param>
     /// <param name="where">The file and line, or null.</param>

@@ -17,13 +17,19 @@ internal static class OpenAccess
     public const string Variable = "PAXI_ANONYMOUS";
 
     public const string Refusal = "a replica without users accepts administration only from its own machine; "
-        + "run the command there, or define users in paxi.access (docs/operations/security.md)";
+        + "run the command there (behind NAT, with --at localhost:PORT), or define users in paxi.access "
+        + "(docs/operations/security.md)";
 
     /// <summary>The permissions of a caller on another machine.</summary>
     public const Permissions OfOtherMachines = Permissions.Read | Permissions.Write | Permissions.Monitor;
 
     /// <summary>A client on another machine.</summary>
     public static Caller RemoteCaller { get; } = new(Caller.AnonymousName, OfOtherMachines) { Advice = Refusal };
+
+    /// <summary>Whether a value of <see cref="Variable"/> lists the permissions of <see cref="Setting"/>.</summary>
+    public static bool IsStatedBy(string? value) =>
+        value?.Trim().Trim('[', ']').Split(',', StringSplitOptions.TrimEntries)
+            is ["read", "write"] or ["write", "read"];
 
     /// <summary>Whether a request is accepted only from the replica's own machine.</summary>
     /// <param name="anyOf">The permissions of which the request needs one.</param>

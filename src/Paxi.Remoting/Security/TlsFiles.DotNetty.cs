@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
@@ -15,6 +16,11 @@ public sealed partial class TlsFiles
     private const string ServerUse = "1.3.6.1.5.5.7.3.1";
     private const string ClientUse = "1.3.6.1.5.5.7.3.2";
 
+    private static readonly ConditionalWeakTable<DotNettySslSetup, TlsFiles> s_setups = [];
+
+    /// <summary>Whether a setup is a result of <see cref="ForAkkasTransport"/>.</summary>
+    internal static bool HasCreated(DotNettySslSetup setup) => s_setups.TryGetValue(setup, out _);
+
     /// <summary>
     /// The setup for an actor system on Akka's DotNetty transport with <c>enable-ssl = on</c>. As on Paxi's transport,
     /// peers are checked against the current content of the CA file. This machine's certificate is fixed, because Akka
@@ -25,8 +31,10 @@ public sealed partial class TlsFiles
     {
         RequireBothSides(this, "paxi.tls");
         Refused? refused = null;
-        return new DotNettySslSetup(
+        var setup = new DotNettySslSetup(
             Current().Own!.TargetCertificate, suppressValidation: false, requireMutualAuthentication: true, IsValid);
+        s_setups.Add(setup, this);
+        return setup;
 
         bool IsValid(
             X509Certificate2? certificate, X509Chain? sent, string peer, SslPolicyErrors errors, ILoggingAdapter log)

@@ -1,5 +1,9 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Remote.Transport.DotNetty;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
 using Paxi.Node.Configuration;
 using Paxi.Node.Tests.Configuration;
 using Paxi.TestKit.Ports;
@@ -11,6 +15,8 @@ namespace Paxi.Node.Tests.Access;
 [Trait("Category", "medium")]
 public sealed class ExposureTests : ConfigurationFiles
 {
+    private const string OtherHost = "paxi.address.\"1.1\" = \"akka.tcp://paxi@replica.example:1\"";
+
     private readonly int[] _ports = [.. FreePorts.Take(2)];
 
     public static TheoryData<string> OpenPorts { get; } =
@@ -41,13 +47,7 @@ public sealed class ExposureTests : ConfigurationFiles
     public void With_TLS_no_port_serves_callers_without_a_certificate_by_default(string setting, string scheme)
     {
         using var authority = new Paxi.Actors.Tests.Security.TestAuthority();
-        var files = authority.Issue("replica");
-        var tls = new SettingsOverrides
-        {
-            Authority = files.Authority,
-            Certificate = files.Certificate,
-            Key = files.Key,
-        };
+        var tls = Issue(authority);
 
         var refusal = Assert.Throws<ConfigurationException>(
             () => Check($"paxi.{setting}.\"1.1\" = \"{scheme}://127.0.0.1:PORT\"", tls));
@@ -56,20 +56,51 @@ public sealed class ExposureTests : ConfigurationFiles
         Check("akka.remote.dot-netty.tcp.hostname = \"0.0.0.0\"", tls);
     }
 
-    [Theory]
-    [InlineData("", true)]
-    [InlineData("ssl.require-mutual-authentication = off", false)]
-    [InlineData("ssl.suppress-validation = on", false)]
-    public void The_TLS_of_Akka_protects_its_port_if_it_checks_callers(string setting, bool starts)
+    [Fact]
+    public void The_TLS_of_Akka_does_not_say_who_may_call()
     {
-        var settings = Load("paxi.address.\"1.1\" = \"akka.tcp://paxi@replica.example:1\"");
-        var self = settings.Replicas[0] with { Remote = settings.Replicas[0].Remote.WithProtocol("akka.ssl.tcp") };
-        var akka = $"akka.remote.dot-netty.tcp {{ enable-ssl = on\n{setting}\n}}";
+        var settings = Load(OtherHost);
 
-        var refusal = Record.Exception(() => Exposure.Check(settings, [self], akka));
+        var refusal = Assert.Throws<ConfigurationException>(
+            () => Exposure.Check(settings, [WithTls(settings)], "akka.remote.dot-netty.tcp.enable-ssl = on"));
 
-        Assert.Equal(starts ? null : typeof(ConfigurationException), refusal?.GetType());
+        Assert.Contains("replace it with paxi.tls", refusal.Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void Paxis_TLS_protects_DotNetty_unless_the_application_has_replaced_its_setup()
+    {
+        using var authority = new Paxi.Actors.Tests.Security.TestAuthority();
+        var settings = Load(OtherHost.Replace("akka.tcp", "akka.ssl.tcp"), Issue(authority));
+        var setup = settings.Tls!.ForAkkasTransport();
+        using var own = ActorSystem.Create("own", ActorSystemSetup.Create(setup));
+        using var other = ActorSystem.Create(
+            "other", ActorSystemSetup.Create(new DotNettySslSetup(setup.Certificate, suppressValidation: true)));
+
+        Exposure.Check(settings, WithTls(settings), own);
+        var refusal = Assert.Throws<ConfigurationException>(() => Exposure.Check(settings, WithTls(settings), other));
+
+        Assert.Matches("UsePaxiTransport.*PAXI_ANONYMOUS", refusal.Message);
+    }
+
+    [Theory]
+    [InlineData("read,write", true)]
+    [InlineData("read, write", true)]
+    [InlineData("[write, read]", true)]
+    [InlineData("read", false)]
+    [InlineData("read,write,members", false)]
+    [InlineData(null, false)]
+    public void The_variable_may_be_spelled_like_the_setting(string? value, bool isStated) =>
+        Assert.Equal(isStated, OpenAccess.IsStatedBy(value));
+
+    private static SettingsOverrides Issue(Paxi.Actors.Tests.Security.TestAuthority authority)
+    {
+        var files = authority.Issue("replica");
+        return new SettingsOverrides { Authority = files.Authority, Certificate = files.Certificate, Key = files.Key };
+    }
+
+    private static ReplicaAddress WithTls(PaxiSettings settings) =>
+        settings.Replicas[0] with { Remote = settings.Replicas[0].Remote.WithProtocol("akka.ssl.tcp") };
 
     private void Check(string lines, SettingsOverrides? tls = null)
     {

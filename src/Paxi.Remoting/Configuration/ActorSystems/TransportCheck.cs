@@ -84,8 +84,7 @@ internal static class TransportCheck
             RequireNoClusterId(settings, isReplica);
         }
 
-        if (!isOurs && isReplica && !hasSetup && own.Protocol == ReplicaAddresses.Secure
-            && !ReplicaAddresses.AkkasTlsChecksCallers(config))
+        if (!isOurs && isReplica && own.Protocol == ReplicaAddresses.Secure && !ChecksCallers(system.Settings))
         {
             Logging.GetLogger(system, typeof(TransportCheck)).Warning(
                 "{0}.ssl does not check the certificates of inbound peers (suppress-validation, "
@@ -104,6 +103,13 @@ internal static class TransportCheck
                 + $"another transport; set {Ours} in its configuration");
         }
     }
+
+    /// <summary>Whether DotNetty validates inbound peers. A setup replaces the whole section <c>ssl</c>.</summary>
+    private static bool ChecksCallers(Settings akka) =>
+        akka.Setup.Get<DotNettySslSetup>() is { HasValue: true, Value: var setup }
+            ? setup.RequireMutualAuthentication && (setup.CustomValidator is not null || !setup.SuppressValidation)
+            : akka.Config.GetBoolean($"{Section}.ssl.require-mutual-authentication", true)
+                && !akka.Config.GetBoolean($"{Section}.ssl.suppress-validation");
 
     private static bool NamesOurs(Config config) =>
         config.GetString($"{Section}.transport-class")

@@ -1,5 +1,7 @@
 using System.Net;
+using Akka.Actor;
 using Akka.Configuration;
+using Akka.Remote.Transport.DotNetty;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
@@ -42,30 +44,54 @@ internal static class Exposure
     /// <summary>Refuses a port that would serve unknown callers, unless the configuration asks for that.</summary>
     /// <inheritdoc cref="Warning" path="/param"/>
     /// <exception cref="ConfigurationException">The message gives the lines to add.</exception>
-    internal static void Check(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas, Config akka)
+    internal static void Check(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas, Config akka) =>
+        Check(settings, Ports(replicas, akka), hasTls: settings.Tls is not null, transportAdvice: "");
+
+    /// <summary>The same check for a replica in the actor system of an application.</summary>
+    /// <exception cref="ConfigurationException">The message gives the lines to add.</exception>
+    internal static void Check(PaxiSettings settings, ReplicaAddress replica, ActorSystem system)
+    {
+        var isOnDotNetty = RemoteAccess.Find(system) is null;
+        var setup = system.Settings.Setup.Get<DotNettySslSetup>();
+
+        // DotNetty has only one setup, so the application's own can replace that of paxi.tls.
+        var hasOtherSetup = isOnDotNetty && setup.HasValue && !TlsFiles.HasCreated(setup.Value);
+        Check(
+            settings, Ports([replica], system.Settings.Config), hasTls: settings.Tls is not null && !hasOtherSetup,
+            isOnDotNetty ? ", and set the option UsePaxiTransport, which users need" : "");
+    }
+
+    /// <param name="hasTls">
+    /// Whether <c>paxi.tls</c> is in effect. Akka's own TLS does not count: it accepts every CA that the machine
+    /// trusts, or any caller, depending on settings that need not be in the configuration.
+    /// </param>
+    private static void Check(PaxiSettings settings, IEnumerable<Port> ports, bool hasTls, string transportAdvice)
     {
         var isStated = settings.Access.StatesAnonymous
-            || Environment.GetEnvironmentVariable(OpenAccess.Variable) == "read,write";
+            || OpenAccess.IsStatedBy(Environment.GetEnvironmentVariable(OpenAccess.Variable));
         if (settings.Access.IsOn || isStated)
         {
             return;
         }
 
         // With TLS, Akka.Remote demands a certificate. The other ports must not undo that, even on loopback.
-        var hasTls = settings.Tls is not null
-            || (ReplicaAddresses.HasAkkasTls(akka) && ReplicaAddresses.AkkasTlsChecksCallers(akka));
-        var open = Ports(replicas, akka).Where(IsOpen).ToList();
+        var open = ports.Where(IsOpen).ToList();
         if (open.Count == 0)
         {
             return;
         }
 
         var callers = hasTls ? "callers without a certificate" : "other machines";
+        var tlsAdvice = open.Exists(static port => port is { IsRemoting: true, HasTls: true })
+            ? "Akka's own TLS does not limit callers to your CA, so replace it with paxi.tls or the option Tls. "
+                + "Or define users"
+            : "Define users";
         throw new ConfigurationException(
-            $"{callers} could use {Show(open)}, but paxi.access does not say who may call. Define users, as in "
-            + "paxi.access { token-file = FILE, users.replicas { token-file = FILE, may = [replicate] } } "
-            + $"(docs/operations/security.md). If you trust everyone who can connect, add {OpenAccess.Setting} "
-            + $"instead ({settings.Source})");
+            $"{callers} could use {Show(open)}, but paxi.access does not say who may call. {tlsAdvice}, as in "
+            + "paxi.access { token-file = FILE, users.replicas { token-file = FILE, may = [replicate] } }"
+            + $"{transportAdvice} (docs/operations/security.md). If you trust everyone who can connect, add "
+            + $"{OpenAccess.Setting} instead. During an upgrade, set the variable {OpenAccess.Variable}=read,write, "
+            + $"because the previous release refuses that setting ({settings.Source})");
 
         bool IsOpen(Port port) => port.IsRemoting
             ? !(hasTls && port.HasTls) && !IsLoopback(port.Host)
@@ -96,7 +122,7 @@ internal static class Exposure
     }
 
     /// <summary>Does not resolve names, because that could block on the network.</summary>
-    private static bool IsLoopback(string host) =>
+    internal static bool IsLoopback(string host) =>
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address));
 
