@@ -46,7 +46,7 @@ internal sealed class AddressBookActor : ReceiveActor
     /// <param name="contacts">The nodes through which this one joins.</param>
     /// <param name="cluster">The cluster ID that the node has before its roles start; 0 for none.</param>
     /// <param name="administer">Gets each request of <c>AdminWire</c> with its sender.</param>
-    /// <param name="hasRest">If so, only backups and restores are served here. REST has the other operations.</param>
+    /// <param name="hasRest">If so, only backups, restores and changes are served here. REST has the rest.</param>
     public AddressBookActor(
         AddressBook book, Action<ClusterInfo> save, ImmutableArray<Address> contacts, ulong cluster,
         Action<byte[], IActorRef>? administer, bool hasRest, NodeSearch? search)
@@ -62,7 +62,7 @@ internal sealed class AddressBookActor : ReceiveActor
         });
         Receive<byte[]>(request =>
         {
-            if (!hasRest || (request is [var code, ..] && WithCapabilities(book.Current).Serves((AdminOperation)code)))
+            if (!hasRest || (request is [var code, ..] && IsServedBesideRest((AdminOperation)code)))
             {
                 administer?.Invoke(request, Sender);
             }
@@ -91,11 +91,15 @@ internal sealed class AddressBookActor : ReceiveActor
             }
         });
 
+        bool IsServedBesideRest(AdminOperation operation) =>
+            AdminWire.IsRestricted(operation) || WithCapabilities(book.Current).Serves(operation);
+
         ClusterInfo WithCapabilities(ClusterInfo info) => info with
         {
             ServesAdmin = administer is not null && !hasRest,
             ServesBackups = hasRest,
             ServesRestores = hasRest,
+            ServesChanges = hasRest,
         };
     }
 

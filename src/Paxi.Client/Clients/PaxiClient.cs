@@ -140,6 +140,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             settings, host ?? LocalHost.Towards(own.Replicas.Select(settings.Find)));
         var system = StartSystem(settings, config, loggers);
         RemoteAccess.Find(system)?.IsClientAlone = true;
+        members.Route?.ApplyTo(system);
         var transport = new AkkaTransport(system, settings);
         var memberTransport = MemberTransport.Around(transport, own.Replicas, members);
         return new PaxiClient(StartActor(system, own, memberTransport, "client"), isLive: true, system)

@@ -71,7 +71,8 @@ internal sealed class AdminClient(ReplicaApi rest, AdminChannel? channel) : IDis
         }
 
         var (id, kind, problem, body) = await rest.SendAsync(replica, request.Path, request.Json, cancellation);
-        return new(id, kind, problem, body is null ? null : request.Parse(body));
+        var answer = new ReplicaAnswer<T>(id, kind, problem, body is null ? null : request.Parse(body));
+        return await RepeatOverLoopbackAsync(answer, replica, request.OverRemote, cancellation);
     }
 
     /// <summary>Uses Akka.Remote even if the replica has a REST address.</summary>
@@ -85,9 +86,40 @@ internal sealed class AdminClient(ReplicaApi rest, AdminChannel? channel) : IDis
             return new(replica.Id, AnswerKind.Unsupported, ReplicaApi.NoHttpAddress);
         }
 
+        var answer = await AskOverAsync(channel, replica, request, cancellation);
+        return await RepeatOverLoopbackAsync(answer, replica, request, cancellation);
+    }
+
+    public void Dispose() => rest.Dispose();
+
+    /// <summary>
+    /// A forbidden request has had no effect. The advertised address is still asked first, because the loopback
+    /// address may be a load balancer or a published port, through which the replica would forbid more.
+    /// </summary>
+    private async Task<ReplicaAnswer<T>> RepeatOverLoopbackAsync<T>(
+        ReplicaAnswer<T> first, ReplicaAddress replica, Func<RemoteAdmin, Task<T>> request,
+        CancellationToken cancellation)
+        where T : class
+    {
+        if (first.Kind != AnswerKind.Forbidden || channel?.FindLoopback(replica.Id) is not { } loopback)
+        {
+            return first;
+        }
+
+        // If the request was not delivered, the first answer lets the caller go on to the next replica.
+        var second = await AskOverAsync(loopback, replica, request, cancellation);
+        return second.Kind is AnswerKind.Unsupported or AnswerKind.Failed or AnswerKind.ConnectTimedOut
+            ? first
+            : second;
+    }
+
+    private async Task<ReplicaAnswer<T>> AskOverAsync<T>(
+        AdminChannel chosen, ReplicaAddress replica, Func<RemoteAdmin, Task<T>> request, CancellationToken cancellation)
+        where T : class
+    {
         try
         {
-            var connection = await channel.ConnectAsync(replica, ConnectTimeout, cancellation);
+            var connection = await chosen.ConnectAsync(replica, ConnectTimeout, cancellation);
             var remote = new RemoteAdmin(connection, rest.Timeout ?? AdminChannel.DefaultTimeout, cancellation);
             return new(replica.Id, AnswerKind.Done, null, await request(remote));
         }
@@ -96,8 +128,6 @@ internal sealed class AdminClient(ReplicaApi rest, AdminChannel? channel) : IDis
             return new(replica.Id, KindOf(failure.Outcome), failure.Message);
         }
     }
-
-    public void Dispose() => rest.Dispose();
 
     private static AnswerKind KindOf(AdminOutcome failure) => failure switch
     {

@@ -87,17 +87,23 @@ internal static class BootstrapClient
             {
                 if (_connection is null)
                 {
-                    var (info, source, isForwarded) = await node.AskAsClientAsync(cancellation);
+                    var (info, source, isForwarded, route) = await node.AskAsClientAsync(cancellation);
                     if (info.Epoch is { } epoch)
                     {
                         return BootstrapAnswer.Exists(info.Deployment, epoch);
                     }
 
-                    _channel = isForwarded
-                        ? throw new ConfigurationException(
-                            $"this command cannot use {source}; run it on the machine of an initial voter")
-                        : new AdminChannel(info.ForClient(source, node.Own));
-                    _connection = await _channel.ConnectAsync(info.Find(info.From)!, timeout: null, cancellation);
+                    if (isForwarded && route is null)
+                    {
+                        throw new ConfigurationException(
+                            $"this command cannot use {source}; run it on the machine of an initial voter, "
+                            + "with --at localhost:PORT");
+                    }
+
+                    var settings = info.ForClient(source, node.Own);
+                    var replica = route?.Replica ?? info.Find(info.From)!;
+                    _channel = route is null ? new AdminChannel(settings) : AdminChannel.Over(route, settings);
+                    _connection = await _channel.ConnectAsync(replica, timeout: null, cancellation);
                 }
 
                 return await _connection.AskAsync<BootstrapAnswer>(

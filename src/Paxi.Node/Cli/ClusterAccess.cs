@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Node.Administration;
 using Paxi.Node.Common;
 using Paxi.Node.Configuration;
@@ -51,12 +52,14 @@ internal interface IClusterAccess : IAsyncDisposable
 
 /// <summary>Opens connections on first use and keeps them, so a REST request starts no actor system.</summary>
 /// <param name="nearest">The replica to try first by default; null for the first replica listed.</param>
-internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = null) : IClusterAccess
+/// <param name="route">The route for administration that one replica accepts only from its own machine.</param>
+internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = null, LoopbackRoute? route = null)
+    : IClusterAccess
 {
     /// <summary>The clients, keyed by the replica that each tries first.</summary>
     private readonly Dictionary<ReplicaId, PaxiClient> _clients = [];
 
-    private AdminChannel _channel = new(settings);
+    private AdminChannel _channel = CreateChannel(settings, route);
     private AdminClient? _admin;
 
     public PaxiSettings Settings { get; private set; } = SystemConfiguration.Check(settings);
@@ -64,6 +67,9 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     public ReplicaId? Nearest => nearest;
 
     public bool IsForwarded { get; init; }
+
+    /// <inheritdoc cref="Subcommand.AdministersStore"/>
+    public bool AdministersStore { get; init; }
 
     public AdminChannel? Channel => IsForwarded ? null : _channel;
 
@@ -110,7 +116,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
             Admin.Dispose();
             await _channel.DisposeAsync();
             Settings = Settings with { Replicas = current };
-            (_admin, _channel) = (null, new(Settings));
+            (_admin, _channel) = (null, CreateChannel(Settings, route));
         }
     }
 
@@ -154,7 +160,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
             var members = IsForwarded
                 ? new MemberOptions { HasContactPoints = true, LearnsMembers = false }
-                : MemberOptions.Of(Settings);
+                : MemberOptions.Of(Settings) with { Route = AdministersStore ? route : null };
             var quiet = Settings with { Akka = AkkaLog.Off.WithFallback(Settings.Akka) };
             client = PaxiClient.Connect(quiet, id, host: null, loggers: null, members);
             _clients.Add(id, client);
@@ -172,6 +178,9 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
             await client.DisposeAsync();
         }
     }
+
+    private static AdminChannel CreateChannel(PaxiSettings settings, LoopbackRoute? route) =>
+        new(settings) { Loopback = route is null ? null : AdminChannel.Over(route, settings) };
 
     private ConfigurationException NoRest() => new(
         $"this command must reach each replica, so it cannot use {Settings.Source}; "

@@ -37,6 +37,9 @@ internal sealed class Subcommand : Command
     /// <summary>Whether the subcommand handles SIGHUP itself. Otherwise the signal has the effect of SIGTERM.</summary>
     public bool KeepsHangups { get; init; }
 
+    /// <summary>Whether it sends store commands that a replica may accept only from its own machine.</summary>
+    public bool AdministersStore { get; init; }
+
     /// <summary>The argument that holds the command line of another program, which belongs after <c>--</c>.</summary>
     public Argument? OtherCommand { get; init; }
 
@@ -114,9 +117,10 @@ internal sealed class Subcommand : Command
             await configured.DisposeAsync();
         }
 
-        var (told, source, isForwarded) = await inquiry.AskAsClientAsync(cancellation);
-        return new ClusterAccess(told.ForClient(source, inquiry.Own), told.HasVote(told.From) ? told.From : null)
+        var (told, source, isForwarded, route) = await inquiry.AskAsClientAsync(cancellation);
+        return new ClusterAccess(told.ForClient(source, inquiry.Own), told.HasVote(told.From) ? told.From : null, route)
         {
+            AdministersStore = AdministersStore,
             IsForwarded = isForwarded,
         };
     }

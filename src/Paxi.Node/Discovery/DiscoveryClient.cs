@@ -80,15 +80,18 @@ internal sealed class DiscoveryClient(
 
     /// <summary>The same for a client, which can also use a forwarded port or an embedded replica.</summary>
     /// <returns>Behind a forwarded port, the answer lists only that port.</returns>
-    public async Task<(ClusterInfo ClusterInfo, string Source, bool IsForwarded)> AskAsClientAsync(
-        CancellationToken cancellation)
+    public async Task<(ClusterInfo ClusterInfo, string Source, bool IsForwarded, LoopbackRoute? Route)>
+        AskAsClientAsync(CancellationToken cancellation)
     {
         var (answer, source) = await AskAllAsync(new ForwardedPorts(), cancellation);
         var info = answer.ClusterInfo!;
+        var route = answer.OtherContact is { } contact && info.Find(info.From) is { } replica
+            ? LoopbackRoute.Find(replica, contact)
+            : null;
         return answer.ForwardedPort is { } port
             ? (info with { Replicas = [new ReplicaAddress(info.From, port, null)] },
-                $"the forwarded port {port.Host}:{port.Port}", true)
-            : (info, source, false);
+                $"the forwarded port {port.Host}:{port.Port}", true, route)
+            : (info, source, false, route);
     }
 
     /// <summary>Asks each address once. The connections stay open until <see cref="CloseAsync"/>.</summary>
@@ -293,12 +296,13 @@ internal sealed class DiscoveryClient(
                     return Starting;
                 case true:
                     var answer = await ByRemotingAsync(system, there, cancellation) ?? Starting;
-                    return answer with { ForwardedPort = port };
+                    return answer with { ForwardedPort = port, OtherContact = port };
             }
 
             // Akka finds no actor at an unreachable address, just as in a system that has none yet.
-            return await ByRemotingAsync(system, there, cancellation)
-                ?? new Answer(null,
+            return await ByRemotingAsync(system, there, cancellation) is { } direct
+                ? direct with { OtherContact = port }
+                : new Answer(null,
                     $"the replica there advertises {there}; that address cannot be reached from here, "
                     + "or the replica is still starting");
         }
@@ -397,6 +401,9 @@ internal sealed class DiscoveryClient(
     private sealed record Answer(ClusterInfo? ClusterInfo, string Problem, bool IsFinal = false, bool IsDenied = false)
     {
         public Address? ForwardedPort { get; init; }
+
+        /// <summary>The Akka.Remote address that the user gave, if the replica there advertises another one.</summary>
+        public Address? OtherContact { get; init; }
 
         /// <summary>The description of a server that has no replica yet.</summary>
         public ClusterInfo? BeforeStart { get; init; }

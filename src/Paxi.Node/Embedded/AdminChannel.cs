@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Discovery;
@@ -14,17 +15,34 @@ namespace Paxi.Node.Embedded;
 /// Connects to the replicas that have no REST port, over Akka.Remote. Its actor system starts with the first request.
 /// Thread-safe.
 /// </summary>
-internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
+/// <param name="route">Replaces the address of one replica; null for none.</param>
+internal sealed class AdminChannel(PaxiSettings settings, LoopbackRoute? route = null) : IAsyncDisposable
 {
     /// <summary>The timeout for one response. For the first one, it includes the handshake.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly Lazy<ActorSystem> _system = new(() => SystemConfiguration.Start(
-        PaxiClient.SystemName, settings,
-        AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, LocalHost.TowardsOrAny(settings.Replicas)))));
+    private readonly Lazy<ActorSystem> _system = new(() =>
+    {
+        var config = SystemConfiguration.Client(settings, LocalHost.TowardsOrAny(settings.Replicas));
+        var system = SystemConfiguration.Start(PaxiClient.SystemName, settings, AkkaLog.Off.WithFallback(config));
+        route?.ApplyTo(system);
+        return system;
+    });
+
+    /// <summary>The second channel to a replica that may be on this machine. This instance owns it.</summary>
+    public AdminChannel? Loopback { private get; init; }
+
+    private ReplicaId? RoutedReplica => route?.Replica.Id;
 
     /// <summary>Whether the addresses are forwarded ports, at which any replica of the cluster may answer.</summary>
     public bool IsForwarded { get; init; }
+
+    /// <summary>Creates a channel to only the replica at the end of a route.</summary>
+    public static AdminChannel Over(LoopbackRoute route, PaxiSettings settings) =>
+        new(settings with { Replicas = [route.Replica] }, route);
+
+    /// <summary>Null unless this replica has also answered at a loopback address.</summary>
+    public AdminChannel? FindLoopback(ReplicaId replica) => Loopback?.RoutedReplica == replica ? Loopback : null;
 
     /// <summary>
     /// Identifies the replica first, so that a change is sent only to the right one, and so that a replica that is down
@@ -36,6 +54,9 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         ReplicaAddress replica, TimeSpan? timeout, CancellationToken cancellation)
     {
         var (roster, info) = await FindAsync(replica, timeout, cancellation);
+
+        // Only changes take this route, after the REST address of a server has forbidden them.
+        info = route is not null && info.ServesChanges ? info with { ServesAdmin = true } : info;
         return new AdminConnection(_system.Value, roster, Checked(info, replica));
     }
 
@@ -50,6 +71,7 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
     {
         var (system, limit) = (_system.Value, timeout ?? DefaultTimeout);
         var address = IsForwarded ? OpenContact(system, replica.Remote) : replica.Remote;
+        var dialled = replica with { Remote = ContactRoutes.Of(system).To(replica.Remote) };
         try
         {
             if (await RosterLookup.FindAsync(system, address, limit, cancellation) is { } roster
@@ -60,16 +82,16 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
         }
         catch (AskTimeoutException)
         {
-            throw await FindRejectionAsync(replica.Remote, cancellation)
+            throw await FindRejectionAsync(dialled.Remote, cancellation)
                 ?? AdminException.TimedOut(AdminOutcome.Silent, limit);
         }
 
-        if (await FindRejectionAsync(replica.Remote, cancellation) is { } rejection)
+        if (await FindRejectionAsync(dialled.Remote, cancellation) is { } rejection)
         {
             throw rejection;
         }
 
-        var listens = await Listeners.ListensAsync(replica, cancellation) == true;
+        var listens = await Listeners.ListensAsync(dialled, cancellation) == true;
         throw new AdminException(
             AdminOutcome.Unreachable,
             listens ? "the port is open, but no replica answers; it may be starting, or need TLS" : "cannot connect");
@@ -85,6 +107,7 @@ internal sealed class AdminChannel(PaxiSettings settings) : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await (Loopback?.DisposeAsync() ?? ValueTask.CompletedTask);
         if (_system.IsValueCreated)
         {
             await _system.Value.Terminate();

@@ -49,6 +49,12 @@ internal sealed partial record ClusterInfo(
     /// <summary>Whether it serves what a restore needs, although it lacks <see cref="ServesAdmin"/>.</summary>
     public bool ServesRestores { get; init; }
 
+    /// <summary>
+    /// Whether it takes the changes of <see cref="AdminWire.IsRestricted"/>, although it lacks
+    /// <see cref="ServesAdmin"/>. They are for a caller on its machine whom the REST address does not recognize.
+    /// </summary>
+    public bool ServesChanges { get; init; }
+
     /// <summary>Only on disk: whether the replica learned of its cluster from a peer, and restarts that way.</summary>
     public bool HasJoined { get; init; }
 
@@ -133,6 +139,11 @@ internal sealed partial record ClusterInfo(
                 json.WriteBoolean("serves_restores", true);
             }
 
+            if (ServesChanges)
+            {
+                json.WriteBoolean("serves_changes", true);
+            }
+
             if (ServesAdmin)
             {
                 json.WriteBoolean("serves_admin", true);
@@ -211,6 +222,7 @@ internal sealed partial record ClusterInfo(
                 ServesAdmin = root.TryGetProperty("serves_admin", out var serves) && serves.GetBoolean(),
                 ServesBackups = root.TryGetProperty("serves_backups", out var backups) && backups.GetBoolean(),
                 ServesRestores = root.TryGetProperty("serves_restores", out var restores) && restores.GetBoolean(),
+                ServesChanges = root.TryGetProperty("serves_changes", out var changes) && changes.GetBoolean(),
                 HasJoined = root.TryGetProperty("joined", out var joined) && joined.GetBoolean(),
             };
             Require(info.Replicas.Length <= MaxReplicas && info.Find(info.From) is not null);

@@ -35,7 +35,7 @@ public sealed class AddressListTests
             return health;
         });
 
-        var (info, _, _) = await AtOption
+        var (info, _, _, _) = await AtOption
             .Choose($"{old.Urls.Single()},{other.Urls.Single()}", null, null, TimeSpan.FromSeconds(100))!
             .AskAsClientAsync(CancellationToken.None);
 

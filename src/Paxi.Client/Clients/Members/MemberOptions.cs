@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Clients;
 
@@ -22,6 +23,9 @@ internal sealed record MemberOptions
 
     /// <summary>Whether the client was given no read mode, and so uses the cluster's.</summary>
     public bool LearnsReadMode { get; init; }
+
+    /// <summary>The route to one replica, for a client with its own actor system; null for none.</summary>
+    public LoopbackRoute? Route { get; init; }
 
     public static MemberOptions Of(PaxiSettings settings) =>
         new() { LearnsMembers = settings.Section.GetBoolean("client.learn-members", true) };

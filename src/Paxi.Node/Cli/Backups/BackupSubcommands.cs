@@ -111,6 +111,7 @@ internal static class BackupSubcommands
         var subcommand = new Subcommand(
             "restore", HelpGroup.Run, "Restore a backup into a new cluster", "paxi restore keys.backup")
         {
+            AdministersStore = true,
             InShell = false,
             Notes =
             [

@@ -26,6 +26,7 @@ internal static class ImportSubcommand
         var subcommand = new Subcommand(
             "import", HelpGroup.Store, "Import the keys of an export file", "paxi import keys.jsonl")
         {
+            AdministersStore = true,
             Notes =
             [
                 "The whole file is verified before anything is written. Its keys overwrite existing keys with the same "

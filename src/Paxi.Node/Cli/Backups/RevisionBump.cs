@@ -19,6 +19,7 @@ internal static class RevisionBump
         var subcommand = new Subcommand(
             "bump-revision", HelpGroup.Run, "Raise revisions after restoring a cold copy", "paxi bump-revision")
         {
+            AdministersStore = true,
             InShell = false,
             Notes =
             [

@@ -27,6 +27,7 @@ internal static class RetentionSubcommand
         var subcommand = new Subcommand(
             "retention", HelpGroup.Store, "Show or set how much history is kept", "paxi retention")
         {
+            AdministersStore = true,
             Notes =
             [
                 "Without options, the command shows the values of the replica that it asks.",

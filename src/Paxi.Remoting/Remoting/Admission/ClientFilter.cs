@@ -52,6 +52,8 @@ internal sealed partial class ClientFilter(
 
     private bool HasAnyPermission => caller is { PermissionsOnAnyKey: not Permissions.None };
 
+    private bool IsLimitedByMachine => ReferenceEquals(caller, OpenAccess.RemoteCaller);
+
     private Permissions Permissions => caller?.Permissions ?? Permissions.None;
 
     /// <returns>
@@ -186,9 +188,14 @@ internal sealed partial class ClientFilter(
         }
 
         needed = needed == Permissions.None && !HasAnyPermission ? Permissions.Read : needed;
-        return May(needed)
-            ? (payload, null)
-            : (null, payload with { Bytes = AdminWire.Failure(AdminOutcome.Denied, Refusal(needed)) });
+        if (May(needed))
+        {
+            return (payload, null);
+        }
+
+        // A denial ends the command. After Forbidden, it asks the next replica, which may be on its machine.
+        var outcome = IsLimitedByMachine ? AdminOutcome.Forbidden : AdminOutcome.Denied;
+        return (null, payload with { Bytes = AdminWire.Failure(outcome, WithReplica(Refusal(needed))) });
     }
 
     /// <summary>A block may mix reads and writes, so each command is checked separately.</summary>
@@ -242,8 +249,14 @@ internal sealed partial class ClientFilter(
         var reasons = denied.ConvertAll(
             one => (one.Sequence, Text: caller?.Explain(one.Denial, _certificateSubject) ?? UnknownToken));
         Report(reasons[0].Text);
-        return Encode(Denials.Of(session, reasons));
+        return Encode(Denials.Of(session, reasons.ConvertAll(one => one with { Text = WithReplica(one.Text) })));
     }
+
+    /// <summary>Names this replica if the remedy is to run the command on its machine.</summary>
+    private string WithReplica(string refusal) =>
+        IsLimitedByMachine && system is ExtendedActorSystem { Provider.DefaultAddress: var own }
+            ? FormattableString.Invariant($"at {own.Host}:{own.Port}, {refusal}")
+            : refusal;
 
     /// <summary>Checks that the caller has at least one permission, and reports it otherwise.</summary>
     private bool MayAny() => HasAnyPermission || May(Permissions.Read);
