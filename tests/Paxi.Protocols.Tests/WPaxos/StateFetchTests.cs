@@ -41,6 +41,14 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
         Assert.Equal("2", Status("wanted"));
     }
 
+    /// <summary>The acceptor would adopt the ballot, and no proposer could exceed it.</summary>
+    [Fact]
+    public void A_state_with_an_invalid_ballot_is_ignored()
+    {
+        Give(Second, At("x", 5) with { Ballot = Ballot(Actors.Ballot.LargestCounter, Second) });
+        Assert.Equal("0", Status("objects"));
+    }
+
     [Fact]
     public void A_damaged_state_is_refused_and_the_object_stays_wanted()
     {
@@ -89,10 +97,12 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
 
     private static Place At(string key, long slot) => new(new ObjectKey(key), Ballot(1, Second), slot);
 
-    private void Give(ReplicaId from, string key, long slot)
+    private void Give(ReplicaId from, string key, long slot) => Give(from, At(key, slot));
+
+    private void Give(ReplicaId from, Place place)
     {
         var writer = new WireWriter();
-        WPaxosWire.WriteWithHeader(new ObjectKey(key), _states, new StateHeader(null, []), writer);
-        Receive(new ObjectState(from, At(key, slot), writer.WrittenMemory));
+        WPaxosWire.WriteWithHeader(place.Object, _states, new StateHeader(null, []), writer);
+        Receive(new ObjectState(from, place, writer.WrittenMemory));
     }
 }

@@ -59,7 +59,11 @@ internal sealed class DecisionTracker(
     {
         foreach (var place in places)
         {
-            table.Decide(ref table.Row(place.Object), place);
+            ref var row = ref table.Row(place.Object);
+
+            // After a partition, a fetched state may be the only evidence that the object has a new owner.
+            storage.RaiseBallot(ref row, place.Object, place.Ballot);
+            table.Decide(ref row, place);
         }
     }
 

@@ -83,7 +83,7 @@ internal sealed class ReadConfirmer(
     {
         Question.Ownership => row.Ballot > place.Ballot,
 
-        // A row that was restored from another replica's state has decided slots, but may have no ballot.
+        // A decided slot proves that the object exists, whatever ballot the row has.
         Question.Absence => !row.Ballot.IsZero || row.Last >= place.Slot,
         Question.QuorumRead => row.Last >= place.Slot,
         _ => throw new UnreachableException(),

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
@@ -111,7 +112,7 @@ internal sealed class InOrderExecutor(
     private bool TryRestore(ObjectState state)
     {
         var place = state.Place;
-        var isValid = place.Slot is >= 1 and <= Validation.MaxSlot;
+        var isValid = place.Slot is >= 1 and <= Validation.MaxSlot && place.Ballot.Counter < Ballot.LargestCounter;
         if (!isValid || place.Slot <= table.Executed(place.Object))
         {
             return isValid;
