@@ -39,7 +39,7 @@ internal sealed class EpochComponents
         var electionTimeout = context.Settings.GetTimeSpan("election-timeout");
         var rules = new MembershipRules(host, state, options, quorumsOf, Peers, Journals, InSync);
         Proposer = new(
-            host, state, options, acceptor, rules.HasNewMajority, random, () => context.DiskAllowance(electionTimeout));
+            host, state, options, acceptor, rules.CanEnd, random, () => context.DiskAllowance(electionTimeout));
 
         var roles = new RoleControl(host, state, quorumsOf);
         var probe = new QuorumProbe(host, state, options, Journals, rules);

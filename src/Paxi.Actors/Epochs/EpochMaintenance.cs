@@ -9,14 +9,19 @@ internal sealed class EpochMaintenance(
     VoterLiveness liveness, InSyncSet inSync, MembershipRules rules)
 {
     /// <summary>
-    /// An accepted epoch that must not stay undecided. A replica that has accepted one grants no leases to the replicas
-    /// that it drops. And a forgotten change of the voters, the placement or the format version could be completed days
-    /// later, by the proposal that ends a sweep (the erasure of deleted keys).
+    /// The epoch to propose for a vote that must not stay undecided. A replica with a vote grants no leases to the
+    /// replicas that it drops. And a forgotten change of the voters, the placement or the format version could be
+    /// completed days later, by the proposal that ends a sweep (the erasure of deleted keys).
     /// </summary>
     private Epoch? Undecided => acceptor.Vote.Epoch switch
     {
         null => null,
         var vote when options.HasInSyncSet => vote,
+
+        // The lost zone may have returned, so an epoch that changes nothing replaces its removal if Paxos allows that.
+        { Generation.PendingLoss: not null } removal => rules.HasHeardSurvivorsOrZone(removal, since: voter.VotedAt)
+            ? state.Current.Next(state.Current.Voters)
+            : null,
         { IsJoint: true } joint => rules.HasHeardQuorums(joint, since: voter.VotedAt) ? joint : null,
         var vote => vote.Placement is not null || vote.Level > state.Current.Level ? vote : null,
     };

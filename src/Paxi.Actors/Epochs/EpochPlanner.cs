@@ -46,7 +46,10 @@ internal sealed class EpochPlanner(
     public void OnProposalDue()
     {
         proposer.CancelTimer();
-        Propose();
+        if (!proposer.TryContinue())
+        {
+            Propose();
+        }
     }
 
     private void ProposeOrSchedule(bool isFirst)

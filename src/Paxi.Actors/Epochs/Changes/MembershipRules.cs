@@ -114,27 +114,34 @@ internal sealed class MembershipRules(
     }
 
     /// <summary>Whether the running replicas that were heard since that time pass <see cref="CheckQuorums"/>.</summary>
-    public bool HasHeardQuorums(Epoch joint, TimeSpan since)
-    {
-        var recently = host.Now - options.MaxSilence;
-        var from = since > recently ? since : recently;
+    public bool HasHeardQuorums(Epoch joint, TimeSpan since) => CheckQuorums(joint, Heard(joint, since)) is null;
 
-        // The removal of a lost zone does not wait if that zone returns. The later it ended, the more it would lose.
-        var needed = joint.Generation.PendingLoss is null ? joint.Members : joint.Voters;
-        return CheckQuorums(joint, [.. needed.Where(member => IsHeardWithVote(joint, member, from))]) is null;
+    /// <summary>
+    /// Whether every survivor of a zone's removal, or that zone itself, was heard since that time and is running.
+    /// Otherwise the joint epoch would be rolled back, and keys whose phase 1 needs the zone would get no owner again.
+    /// </summary>
+    public bool HasHeardSurvivorsOrZone(Epoch removal, TimeSpan since)
+    {
+        var heard = Heard(removal, since);
+        return removal.Voters.All(heard.Contains) || heard.Except(removal.Voters).Any();
     }
 
     /// <summary>
-    /// Whether a majority of the new voters is running. Without it, the joint epoch could not even be rolled back.
+    /// Whether majorities of the old and of the new voters are running and would vote in the joint epoch. Without them,
+    /// it could not even be rolled back.
     /// </summary>
     /// <param name="hasPromised">Whether a current voter has answered the running proposal.</param>
-    public bool HasNewMajority(Epoch joint, Func<ReplicaId, bool> hasPromised)
+    public bool CanEnd(Epoch joint, Func<ReplicaId, bool> hasPromised)
     {
         // A replica without a vote gives no promise, but sends a heartbeat in every interval.
         var since = host.Now - (SilentIntervals * options.HeartbeatInterval);
-        var running = joint.Voters.Count(
-            voter => joint.Before.Contains(voter) ? hasPromised(voter) : IsHeardWithVote(joint, voter, since));
-        return 2 * running > joint.Voters.Length;
+        return HasMajority(joint.Before) && HasMajority(joint.Voters);
+
+        bool HasMajority(ImmutableArray<ReplicaId> voters) => 2 * voters.Count(WouldVote) > voters.Length;
+
+        // A lost zone never enters the epoch that removes it, even if it has returned.
+        bool WouldVote(ReplicaId voter) => voter.Zone != joint.Generation.PendingLoss?.Zone
+            && (joint.Before.Contains(voter) ? hasPromised(voter) : IsHeardWithVote(joint, voter, since));
     }
 
     /// <summary>Whether one more reachable replica could make <see cref="CheckQuorums"/> refuse the change.</summary>
@@ -194,6 +201,13 @@ internal sealed class MembershipRules(
         return late.Length == 0
             ? "no majority of the members answers"
             : $"{string.Join(", ", late)} {(late.Length == 1 ? "has" : "have")} not caught up";
+    }
+
+    private ImmutableArray<ReplicaId> Heard(Epoch joint, TimeSpan since)
+    {
+        var recently = host.Now - options.MaxSilence;
+        var from = since > recently ? since : recently;
+        return [.. joint.Members.Where(member => IsHeardWithVote(joint, member, from))];
     }
 
     /// <summary>A replica that has lost its journal since the joint epoch was planned has no vote in it.</summary>

@@ -67,9 +67,12 @@ namespace Paxi.Actors.Epochs;
 // n + 2 (PendingRemoval.cs). A protocol with an in-sync replica set needs neither A nor B: its decisions involve
 // every member of that set, which keeps a complete member, and new voters join the set later (InSyncSet.cs).
 //
-// A driver that fails may leave a vote for the joint epoch, which any later proposal in that slot can find. A replica
-// with such a vote completes the change as soon as it has heard the quorums that the change needs
-// (EpochMaintenance.cs). No proposer adopts the vote while a majority of the new voters is missing (EpochProposal.cs).
+// A driver that fails may leave a vote for the joint epoch, which any later proposal in that slot can find. A proposer
+// that wants another epoch discards the vote if a majority promises without one. Otherwise the joint epoch may have
+// been decided, and the proposer adopts it, but only while enough voters are running to end it (EpochProposal.cs).
+// A replica with such a vote proposes it again: with an in-sync replica set at once, and otherwise when it has heard
+// the quorums that the change needs. For the removal of a lost zone, it proposes an epoch that changes nothing instead,
+// when it has heard every survivor or that zone (EpochMaintenance.cs).
 //
 // Placement. An epoch may give each key prefix quorums of its own (Placement.cs). The rules change by the same two
 // steps, with the same voters. The argument holds for each key separately, so A and B must hold for each pair of an old

@@ -2,9 +2,9 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Whether a majority of the new voters of a joint epoch is running.</summary>
+/// <summary>Whether enough voters are running to complete or roll back a joint epoch.</summary>
 /// <param name="hasPromised">Whether a current voter has answered the running proposal.</param>
-internal delegate bool NewMajorityCheck(Epoch joint, Func<ReplicaId, bool> hasPromised);
+internal delegate bool JointCheck(Epoch joint, Func<ReplicaId, bool> hasPromised);
 
 /// <summary>One attempt to get an epoch decided: both phases of single-decree Paxos in one ballot.</summary>
 /// <param name="ballot">A ballot above all that this replica has seen in the slot.</param>
@@ -13,7 +13,7 @@ internal delegate bool NewMajorityCheck(Epoch joint, Func<ReplicaId, bool> hasPr
 /// The quorums of the previous epoch. Phase 1 also needs the proposer's own promise, so that it never reuses a ballot
 /// after a restart.
 /// </param>
-internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem majority, NewMajorityCheck hasNewMajority)
+internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem majority, JointCheck canEnd)
 {
     private readonly Epoch _wanted = wanted;
     private VoteSet _promises;
@@ -30,8 +30,8 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
 
     public bool IsAccepting { get; private set; }
 
-    /// <summary>Whether phase 2 waits because <see cref="Value"/> is a joint epoch that could not end.</summary>
-    public bool IsBlocked => !IsAccepting && HasPhase1Quorum;
+    /// <summary>Whether phase 2 waits because <see cref="Value"/> is the joint epoch of another proposal.</summary>
+    public bool IsBlocked => !IsAccepting && HasPhase1Quorum && Value != _wanted;
 
     private bool HasPhase1Quorum => HasPromised(ballot.Owner) && majority.IsPhase1Quorum(_promises);
 
@@ -58,6 +58,10 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
         return IsAccepting = HasPhase1Quorum && TryChooseValue();
     }
 
+    /// <summary>Stops waiting for promises that could discard the joint epoch of another proposal.</summary>
+    /// <returns>True if that epoch is adopted, so that the caller must begin phase 2.</returns>
+    public bool StopWaiting() => IsBlocked && (IsAccepting = canEnd(Value, HasPromised));
+
     /// <returns>True if this vote completes the quorum that decides the epoch.</returns>
     public bool Accepted(EpochAccepted accepted)
     {
@@ -81,13 +85,13 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
     private bool HasPromised(ReplicaId voter) => majority.IndexOf(voter) is >= 0 and var at && _promises.Contains(at);
 
     /// <summary>
-    /// A reported joint epoch may be much older than the probe that allowed it. If it could not end now, it would stop
-    /// a cluster that still has its quorums, so the proposal waits for further promises instead.
+    /// A reported joint epoch may be much older than the probe that allowed it, and could stop a cluster that still has
+    /// its quorums. Unless it is the wanted epoch, it is therefore adopted only if it cannot be discarded.
     /// </summary>
     private bool TryChooseValue()
     {
         var isReportedJoint = Value.IsJoint && _highestVoted > Ballot.Zero;
-        if (!isReportedJoint || hasNewMajority(Value, HasPromised))
+        if (!isReportedJoint)
         {
             return true;
         }
@@ -99,6 +103,7 @@ internal sealed class EpochProposal(Ballot ballot, Epoch wanted, QuorumSystem ma
             return true;
         }
 
-        return false;
+        var mayStillDiscard = Value != _wanted && !majority.BlocksPhase1(_promises.Except(_promisesWithoutVote));
+        return !mayStillDiscard && canEnd(Value, HasPromised);
     }
 }

@@ -7,8 +7,8 @@ namespace Paxi.Actors.Epochs;
 /// <summary>The Paxos proposer for the next epoch (see EpochMessages.cs). It picks ballots and times retries.</summary>
 /// <param name="diskAllowance">How much longer one phase takes while disks are slow.</param>
 internal sealed class EpochProposer(
-    IEpochHost host, IEpochState state, EpochOptions options, EpochAcceptor acceptor, NewMajorityCheck hasNewMajority,
-    Random random, Func<TimeSpan> diskAllowance)
+    IEpochHost host, IEpochState state, EpochOptions options, EpochAcceptor acceptor, JointCheck canEnd, Random random,
+    Func<TimeSpan> diskAllowance)
 {
     private const string Timer = "propose";
 
@@ -17,7 +17,7 @@ internal sealed class EpochProposer(
 
     private EpochProposal? _proposal;
     private Ballot _highestBallot = acceptor.Vote.Promised;
-    private int _timeoutDoublings;
+    private int _timeouts;
     private long _lastBlockedSlot;
 
     /// <summary>Whether a proposal is running or scheduled.</summary>
@@ -34,21 +34,36 @@ internal sealed class EpochProposer(
             EpochInvariants.Check(state.Current, wanted);
         }
 
-        WarnIfBlocked();
         _highestBallot = Ballot.Max(_highestBallot, acceptor.Vote.Promised).Next(state.Self);
 
         // ClusterBootstrap.cs explains why the first epoch needs every voter in both phases.
         var quorums = state.IsNew
             ? QuorumSystem.Of(state.Current.Voters, phase1: QuorumRule.All, phase2: QuorumRule.All)
             : state.Majority;
-        _proposal = new EpochProposal(_highestBallot, wanted, quorums, hasNewMajority);
+        _proposal = new EpochProposal(_highestBallot, wanted, quorums, canEnd);
         host.Send(state.Current.Members, new EpochPrepare(state.Self, wanted.Number, _highestBallot));
+        StartTimeout();
+    }
 
-        // The jitter separates dueling proposers, and the doubling gives answers over slow links time to arrive.
-        var jitter = 1 + random.NextDouble();
-        var timeout = (jitter * options.RetransmitInterval * (1 << _timeoutDoublings)) + (2 * jitter * diskAllowance());
-        host.StartTimer(Timer, ProposalDue.Instance, timeout);
-        _timeoutDoublings = Math.Min(_timeoutDoublings + 1, MaxDoublings);
+    /// <summary>Call this at <see cref="ProposalDue"/>.</summary>
+    /// <returns>True if the running proposal had waited for further promises, and now continues without them.</returns>
+    public bool TryContinue()
+    {
+        // Promises over slow links may exceed all but the longest timeout.
+        if (_proposal is not { IsBlocked: true } || _timeouts <= MaxDoublings)
+        {
+            return false;
+        }
+
+        if (!_proposal.StopWaiting())
+        {
+            WarnOnce(_proposal.Value);
+            return false;
+        }
+
+        RequestVotes(_proposal);
+        StartTimeout();
+        return true;
     }
 
     /// <summary>Schedules <see cref="ProposalDue"/> late enough that another replica can propose first.</summary>
@@ -65,7 +80,7 @@ internal sealed class EpochProposer(
 
     public void OnNewEpoch()
     {
-        (_highestBallot, _timeoutDoublings) = (Ballot.Zero, 0);
+        (_highestBallot, _timeouts) = (Ballot.Zero, 0);
         Abandon();
     }
 
@@ -76,7 +91,7 @@ internal sealed class EpochProposer(
     {
         if (_proposal?.Promise(promise) == true)
         {
-            host.Send(state.Current.Members, new EpochAccept(state.Self, _proposal.Ballot, _proposal.Value));
+            RequestVotes(_proposal);
         }
     }
 
@@ -91,14 +106,28 @@ internal sealed class EpochProposer(
         }
     }
 
-    private void WarnIfBlocked()
+    private void RequestVotes(EpochProposal proposal) =>
+        host.Send(state.Current.Members, new EpochAccept(state.Self, proposal.Ballot, proposal.Value));
+
+    private void StartTimeout()
     {
-        if (_proposal is { IsBlocked: true, Value: var joint } && joint.Number != _lastBlockedSlot)
+        // The jitter separates dueling proposers, and the doubling gives answers over slow links time to arrive.
+        var jitter = 1 + random.NextDouble();
+        var doublings = Math.Min(_timeouts, MaxDoublings);
+        var timeout = (jitter * options.RetransmitInterval * (1 << doublings)) + (2 * jitter * diskAllowance());
+        host.StartTimer(Timer, ProposalDue.Instance, timeout);
+        _timeouts = doublings + 1;
+    }
+
+    private void WarnOnce(Epoch joint)
+    {
+        if (joint.Number != _lastBlockedSlot)
         {
             _lastBlockedSlot = joint.Number;
             host.Log.Warning(
-                "An interrupted change ({0}) may have been decided, but no majority of its new voters answers {1}. "
-                    + "Other changes and the erasure of deleted keys wait for it. Start the replicas that are down.",
+                "An interrupted change ({0}) may have been decided, but too few of its voters answer {1} to end it. "
+                    + "Other changes wait for it, and so do requests for deleted keys that are being erased. "
+                    + "Start the replicas that are down. If they are lost, restore a backup into a new cluster.",
                 joint, state.Self);
         }
     }

@@ -47,12 +47,19 @@ public sealed class EpochProposerTests : EpochComponentSpec
         Start();
         var identity = Current.Identity!.With(D, JournalOf(D) + (hasThatJournal ? 0UL : 1UL));
         var joint = Current.ToJoint([A, D]) with { Identity = identity };
-        var (ballot, earlier) = (new Ballot(2, A), new Ballot(1, B));
+        var earlier = new Ballot(1, B);
         Hear(D);
         Parts.Proposer.Observe(earlier);
-        Parts.Proposer.Propose(EpochOf(2, [A, B, C]));
-        Parts.Proposer.OnPromise(new EpochPromise(A, 2, ballot, Ballot.Zero, null));
-        Parts.Proposer.OnPromise(new EpochPromise(B, 2, ballot, earlier, joint));
+        for (var attempt = 1U; attempt <= 3; attempt++)
+        {
+            var ballot = new Ballot(attempt + 1, A);
+            Parts.Proposer.Propose(EpochOf(2, [A, B, C]));
+            Parts.Proposer.OnPromise(new EpochPromise(A, 2, ballot, Ballot.Zero, null));
+            Parts.Proposer.OnPromise(new EpochPromise(B, 2, ballot, earlier, joint));
+            Assert.Null(Parts.Proposer.InPhase2);
+            Assert.Equal(hasThatJournal && attempt == 3, Parts.Proposer.TryContinue());
+        }
+
         Assert.Equal(hasThatJournal ? joint : null, Parts.Proposer.InPhase2);
     }
 
