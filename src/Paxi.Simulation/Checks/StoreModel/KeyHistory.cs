@@ -68,6 +68,10 @@ internal sealed class KeyHistory
             index => states[index].Revision >= Math.Max(revision, 1) && states[index + 1] == (0, null), -1);
     }
 
+    /// <summary>The revision of the last delete that a sweep has erased; 0 if there is none.</summary>
+    public long LastErasedRevision(string key) =>
+        _states[key].LastIndexOf((0, null)) is > 0 and var erased ? RevisionAt(key, erased - 1) : 0;
+
     public long RevisionAt(string key, int index) => _states[key][index].Revision;
 
     /// <summary>The index of the key's current state.</summary>

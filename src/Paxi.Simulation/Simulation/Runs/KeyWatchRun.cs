@@ -178,7 +178,9 @@ internal sealed class KeyWatchRun
             coverage["watches of keys that resumed"]++;
             foreach (var key in s_keys.Where(key => _check.IsDeleted(watcher, key)))
             {
-                SendUntilDone(client, Probe.Read, key, result => _check.GapCovers(watcher, key, result.Revision));
+                // A read shows no revision if a sweep has erased the delete that the gap covers.
+                SendUntilDone(client, Probe.Read, key, result => _check.GapCovers(
+                    watcher, key, result.Revision > 0 ? result.Revision : _history.LastErasedRevision(key)));
             }
         }
 
