@@ -146,7 +146,7 @@ public class WanExperimentTests
             Workload = WanWorkload.Normal(5, new() { K = 100, Sigma = 10 }),
             Nodes = 1,
             WarmUp = TimeSpan.FromSeconds(25),
-            Configuration = $"steal.policy = {policy}",
+            Configuration = $"grid.fz = 0, steal.policy = {policy}",
             IsChecked = true,
         });
         Assert.True(result.Run.Report.Linearizable, result.Run.Report.Check);
