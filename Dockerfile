@@ -1,4 +1,4 @@
-# One replica. The base images are Microsoft's dotnet/sdk and dotnet/runtime-deps, both 10.0; docs/operations/deploy.md has the steps.
+# One replica. The base images are Microsoft's dotnet/sdk and dotnet/runtime-deps, both 11.0; docs/operations/deploy.md has the steps.
 ARG SDK_IMAGE
 ARG RUNTIME_IMAGE
 

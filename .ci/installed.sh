@@ -47,7 +47,6 @@ installed() { # installed FOLDER [env SETTING...]
   (cd "$folder" && build_user_suite) >>"$log" 2>&1
   count "a user's tests are built" $?
   run_user_suite "a user's tests"
-  selected extended && check_newest_runtime
   show_if_failed "$before" "$log" "$folder/up.log"
 }
 
@@ -68,13 +67,13 @@ check_archive() { # check_archive NAME STATUS LOG: runs when the build has ended
   local before=$failed empty=$scratch/installed/archive
   # With this DOTNET_ROOT, a program that needs an installed runtime finds a host without one, and does not start.
   local here=(env -i -C "$empty" "DOTNET_ROOT=$empty/no-runtime") program=$empty/paxi/paxi
-  mkdir -p "$empty/no-runtime/host/fxr/10.0.0"
+  mkdir -p "$empty/no-runtime/host/fxr/11.0.0"
   tar -xzf "$empty"/paxi-*.tar.gz -C "$empty" && [ -s "$program.r2r.dll" ] &&
     grep -q '^akka ' "$empty/paxi/THIRD-PARTY-NOTICES.txt" && [ -s "$empty/paxi/licenses/leveldb.txt" ] &&
     [ -s "$empty/paxi/docs/operations/security.md" ] &&
     "${here[@]}" timeout 60 "$program" init >"$empty.init.log" 2>&1 && serves_put_and_get built-in
   count "the archive serves a put and a get without an installed .NET" $?
-  serves_put_and_get outside --protocol ../MyLog/bin/Release/net10.0/MyLog.dll --data outside
+  serves_put_and_get outside --protocol ../MyLog/bin/Release/net11.0/MyLog.dll --data outside
   count "the archive runs a protocol from a file" $?
   refuses_unlicensed_package "$empty/unlicensed"
   count "a package without a license text fails the archive's build" $?
@@ -108,7 +107,7 @@ sample() { # sample WAY NAME SDK PAXI-LIBRARY... [PACKAGE VERSION]...
   mkdir -p "$way/$name"
   find "$checkout/samples/$name" -maxdepth 1 \( -name '*.cs' -o -name '*.json' \) -exec cp -t "$way/$name" {} +
   {
-    echo "<Project Sdk=\"$sdk\"><PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework>"
+    echo "<Project Sdk=\"$sdk\"><PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework>"
     echo "<ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable></PropertyGroup><ItemGroup>"
     while [ $# -gt 0 ]; do
       case $way,$1 in
@@ -146,7 +145,7 @@ samples() { # samples package|reference
   "${elsewhere[@]}" dotnet build "$1" -p:RunAnalyzers=false -warnaserror -v quiet
 }
 
-program() { "${brief[@]}" timeout 120 dotnet "$1/$2/bin/Debug/net10.0/$2.dll" "${@:3}"; } # program FOLDER NAME ARGUMENT...
+program() { "${brief[@]}" timeout 120 dotnet "$1/$2/bin/Debug/net11.0/$2.dll" "${@:3}"; } # program FOLDER NAME ARGUMENT...
 
 run_samples() { # run_samples FOLDER WEB-PORT
   local node first started=() web=http://127.0.0.1:$2 seat=${1##*/} status
@@ -157,12 +156,12 @@ run_samples() { # run_samples FOLDER WEB-PORT
     program "$1" Integrations "--ConnectionStrings:paxi=localhost:${ports[1]}" | tee -a "$log" | grep -E '^sent by mail-.* under fence' || return 1
   fi
 
-  start "$1/web.log" env -C "$1/Web" "${brief[@]}" dotnet bin/Debug/net10.0/Web.dll --urls "$web" \
+  start "$1/web.log" env -C "$1/Web" "${brief[@]}" dotnet bin/Debug/net11.0/Web.dll --urls "$web" \
     "--ConnectionStrings:paxi=localhost:${ports[1]},127.0.0.1:${ports[2]}"
   started+=("$group")
   first=$(free_ports 3 | sed -n 1p)
   for node in 1 2 3; do
-    start "$1/$node.log" env -C "$1" "${brief[@]}" dotnet Replica/bin/Debug/net10.0/Replica.dll --node $node --first-port "$first" \
+    start "$1/$node.log" env -C "$1" "${brief[@]}" dotnet Replica/bin/Debug/net11.0/Replica.dll --node $node --first-port "$first" \
       --bootstrap true
     started+=("$group")
   done

@@ -1,6 +1,6 @@
 # The README's run command and its seed, member and joining nodes, then one process for each replica with a SIGKILL of the leader.
 
-paxi=src/Paxi.Node/bin/Release/net10.0/paxi.dll
+paxi=src/Paxi.Node/bin/Release/net11.0/paxi.dll
 
 curl_() { curl -sS --max-time 5 "$@"; }
 

@@ -2,7 +2,7 @@
 
 check_sharding_backup() { # check_sharding_backup FOLDER PAXI ADDRESS URL: the last two are those of a running node
   local before=$failed copy=$1/restored own=($(free_ports 2)) group=
-  local sample=$1/Sharding/bin/Debug/net10.0/Sharding.dll program=$2 new=http://127.0.0.1:${own[1]}
+  local sample=$1/Sharding/bin/Debug/net11.0/Sharding.dll program=$2 new=http://127.0.0.1:${own[1]}
   local paxi=(timeout 180 "${brief[@]}" "$2")
   mkdir -p "$copy"
   saves_carts "$3" "$4" && restores_before_start && has_carts

@@ -23,7 +23,7 @@ start_shops() { # start_shops FOLDER [OPTION...]
   local node
   started=()
   for node in 1 2 3; do
-    start "$1/shop$node.log" env -C "$1/Sharding" "${brief[@]}" dotnet bin/Debug/net10.0/Sharding.dll --node $node \
+    start "$1/shop$node.log" env -C "$1/Sharding" "${brief[@]}" dotnet bin/Debug/net11.0/Sharding.dll --node $node \
       --nodes "127.0.0.1:${ports[1]},127.0.0.1:${ports[2]},127.0.0.1:${ports[3]}" \
       --urls "http://127.0.0.1:${ports[node + 3]}" "${@:2}"
     started[node]=$group

@@ -43,10 +43,10 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - name: Install micromamba, with which .ci/run installs Kubernetes
         if: contains(matrix.parts, 'etcd-users')
         uses: mamba-org/setup-micromamba@v2
@@ -71,5 +71,5 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet test -c Release

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { SPEC } from './quint.mjs'
 import { census, read, replay } from './replay.mjs'
 
-const PAXI = join(SPEC, '../src/Paxi.Node/bin/Release/net10.0/paxi.dll')
-const TESTS = join(SPEC, '../tests/Paxi.Protocols.Tests/bin/Release/net10.0/Paxi.Protocols.Tests.dll')
+const PAXI = join(SPEC, '../src/Paxi.Node/bin/Release/net11.0/paxi.dll')
+const TESTS = join(SPEC, '../tests/Paxi.Protocols.Tests/bin/Release/net11.0/Paxi.Protocols.Tests.dll')
 
 /** These seeds draw majorities and flexible quorums; rows, fz = 0 and fz = 1. */
 const RUNS = [

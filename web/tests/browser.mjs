@@ -6,7 +6,7 @@ import { chromium } from "playwright-core";
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** What `dotnet` runs as paxi. */
-export const paxiDll = process.env.PAXI_DLL ?? `${root}src/Paxi.Node/bin/Release/net10.0/paxi.dll`;
+export const paxiDll = process.env.PAXI_DLL ?? `${root}src/Paxi.Node/bin/Release/net11.0/paxi.dll`;
 
 /** Starts the machine's chromium without a window. Playwright's own flags keep it from calling home. */
 export function launch() {

@@ -20,7 +20,7 @@ let browser;
 
 before(async () => {
     writeFileSync(join(folder, "scenario.txt"), `# ${hostile}\n\n${scenario.map(command => `${command}\n----\n\n`).join("")}`);
-    const tests = join(root, "tests/Paxi.Protocols.Tests/bin/Release/net10.0/Paxi.Protocols.Tests.dll");
+    const tests = join(root, "tests/Paxi.Protocols.Tests/bin/Release/net11.0/Paxi.Protocols.Tests.dll");
     browser = await launch();
     await Promise.all([
         dotnet("test", tests, "--filter", "FullyQualifiedName~FilmExportTests.A_run_that_fails"),

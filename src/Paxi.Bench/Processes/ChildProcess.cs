@@ -149,7 +149,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     /// <summary>The <c>dotnet</c> of the runtime that runs this program.</summary>
     private static string DotnetHost()
     {
-        // .../dotnet/shared/Microsoft.NETCore.App/10.0.0/
+        // .../dotnet/shared/Microsoft.NETCore.App/11.0.0/
         var root = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
         var host = Path.Combine(root, OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet");
         return File.Exists(host) ? host : "dotnet";

@@ -57,7 +57,7 @@ internal static class PrivateMembers
 
     public static NotSupportedException Unsupported(string ability, Exception? cause) => new(
         $"ClusterSpec cannot {ability} with Akka.NET {typeof(ActorSystem).Assembly.GetName().Version} on .NET "
-        + $"{Environment.Version}; use Akka.NET 1.5.75 on .NET 10 or 11 with the default runtime settings, "
+        + $"{Environment.Version}; use Akka.NET 1.5.75 on .NET 11 with the default runtime settings, "
         + "or a newer Paxi.TestKit", cause);
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "m_stateFlags")]

@@ -244,7 +244,7 @@ public sealed class ServicesTests
     private static void Validate(params (string Key, string Value)[] settings)
     {
         using var services = Services(settings).BuildServiceProvider();
-        services.GetRequiredService<IStartupValidator>().Validate();
+        services.GetRequiredService<IAsyncStartupValidator>().ValidateAsync().GetAwaiter().GetResult();
     }
 
     private static IHost Host(
