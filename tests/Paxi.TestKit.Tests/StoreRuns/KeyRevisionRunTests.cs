@@ -40,8 +40,9 @@ public sealed class KeyRevisionRunTests
     public void A_planted_bug_is_found(KeyBug bug, string check) =>
         Assert.Contains(Runs("wpaxos", bug), report => report.Violation?.Check == check);
 
+    /// <summary>The runs are lazy. About one in seven finds <see cref="KeyBug.ExpiryIgnoresRenewals"/>.</summary>
     private static IEnumerable<RunReport> Runs(string algorithm, KeyBug bug) =>
-        Enumerable.Range(1, 10).Select(seed => SimulationRun.Run(
+        Enumerable.Range(1, 60).Select(seed => SimulationRun.Run(
             ProtocolList.Find(algorithm),
             Small with { Seed = (ulong)seed, WrapStore = store => new PlantedKeyStore(store, bug) }));
 }
