@@ -143,6 +143,14 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
         Assert.InRange(FailOver(fault, isAtLeader: true), 0, 2.5);
     });
 
+    /// <summary>The new owner answers each resend twice: directly, and through the replica that got it.</summary>
+    [Fact]
+    public void Two_replies_of_one_execution_do_not_delay_other_lost_commands() => Assert.All(s_faults, fault =>
+    {
+        Start("wpaxos", hasNotices: false);
+        Assert.InRange(FailOver(fault, isAtLeader: false), 0, 2);
+    });
+
     [Fact]
     public void Results_of_ended_commands_do_not_delay_an_earlier_lost_one()
     {

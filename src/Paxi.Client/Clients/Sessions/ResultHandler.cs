@@ -20,12 +20,19 @@ internal sealed class ResultHandler(
     /// <summary>The retry intervals for which one attempt's result may be queued after another's answer.</summary>
     private const int OvertakenResultIntervals = 4;
 
+    private readonly RecentExecutions _resent = new();
+
     public void OnResult(in ResultReader result, ClientReplies from, ref FollowUp followUp, long now)
     {
         var command = window.Find(result.Sequence);
         if (command is not null)
         {
             overdue.OnResult(command, result.Body.Length, now);
+        }
+
+        if (command is { SentAttempts: > 1 } && sender.Replicas.HasNoLeader)
+        {
+            _resent.Add(result.Sequence, from);
         }
 
         // No command has the number 0, with which a replica asks for a new session.
@@ -60,7 +67,11 @@ internal sealed class ResultHandler(
 
         if (command is null)
         {
-            overdue.OnSurplusResult(result.Sequence, now);
+            if (!_resent.Contains(result.Sequence, from))
+            {
+                overdue.OnSurplusResult(result.Sequence, now);
+            }
+
             return;
         }
 
