@@ -85,15 +85,20 @@ public sealed class ResendTests(ITestOutputHelper output) : IDisposable
     }
 
     [Theory]
-    [MemberData(nameof(Protocols))]
-    public void A_sequential_client_learns_that_replies_are_late(string protocol)
+    [InlineData("paxos", null)]
+    [InlineData("raft", null)]
+    [InlineData("wpaxos", null)]
+    [InlineData("wpaxos", ReadMode.Log)]
+    [InlineData("wpaxos", ReadMode.Leader)]
+    [InlineData("abd", ReadMode.Log)]
+    public void A_sequential_client_learns_that_replies_are_late(string protocol, ReadMode? reads)
     {
         Start(protocol);
         var client = Open(_leader);
         DelayReplies(client, TimeSpan.FromSeconds(2));
         Repeat(25, _ =>
         {
-            Send(client, new Set("k0", new byte[1]));
+            Send(client, reads is { } mode ? new Get("k0") { Mode = mode } : new Set("k0", new byte[1]));
             Finish();
         });
         AssertDone(maxAttempts: 1.2);

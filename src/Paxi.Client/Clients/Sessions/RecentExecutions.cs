@@ -3,7 +3,7 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The executions that have answered a session's last resent commands. An object's owner may send one result both
+/// The executions that have answered a session's last resent writes. An object's owner may send one result both
 /// directly and through the replica that got the resend. Unlike a result of another execution, the second one does not
 /// show that the first attempt was only slow, so it must not delay the resending of other commands.
 /// </summary>

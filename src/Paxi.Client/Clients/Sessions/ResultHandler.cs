@@ -30,7 +30,8 @@ internal sealed class ResultHandler(
             overdue.OnResult(command, result.Body.Length, now);
         }
 
-        if (command is { SentAttempts: > 1 } && sender.Replicas.HasNoLeader)
+        // Only a write in an object's log has a slot that identifies its execution.
+        if (command is { SentAttempts: > 1, IsRead: false } && from.Slot > 0 && sender.Replicas.HasNoLeader)
         {
             _resent.Add(result.Sequence, from);
         }
