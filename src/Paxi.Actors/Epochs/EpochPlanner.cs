@@ -30,7 +30,7 @@ internal sealed class EpochPlanner(
         {
             if (state.Majority.IndexOf(state.Self) >= 0 && changer.CanEndJointEpoch)
             {
-                ProposeOrSchedule(isFirst: changer.IsActive);
+                ProposeOrSchedule(isFirst: changer.IsActive || changer.MustRollBack);
             }
         }
         else if (changer.IsActive || (sweep.NextEpoch() ?? floors.NextEpoch() ?? upgrade.NextEpoch()) is not null)

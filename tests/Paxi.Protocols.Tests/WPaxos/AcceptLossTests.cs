@@ -95,18 +95,46 @@ public sealed class AcceptLossTests
         using var zones = new LossCluster(LossCluster.Rules + "epochs.change-timeout = 5s", nodes: 3);
         zones.SetCut(true);
         zones.Put(3, "east/k", "isolated");
+
+        // The zone learns of its removal, but no survivor hears it.
+        zones.Cluster.Network.Heal();
+        zones.Cluster.Network.CutOneWay(["3.1", "3.2", "3.3"], ["1.1", "1.2", "1.3", "2.1", "2.2", "2.3"]);
         zones.Send(new RemoveLostZone(3, TimeSpan.FromSeconds(2)));
         zones.Until(() => zones.Cluster.Epochs.Newest.IsJoint);
         zones.Advance(0.5);
         zones.Cluster.Node(LossCluster.Driver).Crash();
-        zones.SetCut(false);
         zones.Advance(2);
 
         Assert.Contains("is being removed", zones.Cluster.StatusOf(s_lost)!.Reason, StringComparison.Ordinal);
         Assert.Contains("cannot be raised", zones.Remove(3, s_second), StringComparison.Ordinal);
         Assert.EndsWith("the members are as before", zones.Remove(2, s_second), StringComparison.Ordinal);
+        zones.Cluster.Network.Heal();
         Assert.Equal("isolated", zones.Read(3, "east/k")!.Text);
         Assert.Equal(KeyGeneration.First, zones.Generation);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Category", "swarm")]
+    public void A_zone_that_returns_ends_its_removal_at_once(bool isDriverDown)
+    {
+        using var zones = new LossCluster(LossCluster.Rules, nodes: 3);
+        zones.SetCut(true);
+        zones.Put(3, "east/k", "isolated");
+        zones.Send(new RemoveLostZone(3, TimeSpan.FromSeconds(120)));
+        zones.Until(() => zones.Cluster.Epochs.Newest.IsJoint);
+        zones.Advance(0.5);
+        if (isDriverDown)
+        {
+            zones.Cluster.Node(LossCluster.Driver).Crash();
+        }
+
+        zones.SetCut(false);
+        zones.Advance(3);
+
+        Assert.Equal(KeyGeneration.First, zones.Generation);
+        Assert.Equal("isolated", zones.Read(3, "east/k")!.Text);
     }
 
     [Theory]

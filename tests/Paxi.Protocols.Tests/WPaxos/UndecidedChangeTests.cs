@@ -158,6 +158,22 @@ public sealed class UndecidedChangeTests : SweepScenario
         Assert.Equal((false, 3), (Newest.IsJoint, Newest.Voters.Length));
     }
 
+    [Fact]
+    public void A_returned_zone_is_not_removed_by_a_voter_that_cannot_hear_it()
+    {
+        Start();
+        InterruptRemoval(["3.1"]);
+        Cluster.Node("1.1").Crash();
+        Cluster.Node("3.1").Start();
+        Pass(10);
+
+        Cluster.Network.CutOneWay(["3.1"], ["1.1"]);
+        Cluster.Node("1.1").Start();
+        Pass(30);
+        Assert.Equal((false, 3), (Newest.IsJoint, Newest.Voters.Length));
+        Do("3.1", new Set("k", Value()));
+    }
+
     private static bool IsAccept(object sent) =>
         sent is Envelope envelope && envelope.Messages.OfType<EpochAccept>().Any();
 

@@ -18,6 +18,13 @@ internal sealed class JointTimeout(IEpochHost host, IEpochState state, EpochOpti
         && host.Now - _entered.At >= For(epoch.Generation.PendingLoss) && Extension is null;
 
     /// <summary>
+    /// Whether the joint epoch removes a lost zone that has answered since. That zone serves nothing meanwhile, and
+    /// completing the removal would discard writes that are not lost.
+    /// </summary>
+    public bool HasZoneReturned => state.Current is { Generation.PendingLoss: not null } removal
+        && removal.Number == _entered.Number && rules.HasHeardZone(removal, since: _entered.At);
+
+    /// <summary>
     /// How much longer the joint epoch waits because a voter is making progress in copying the state, or because this
     /// member was paused; null if neither applies. A rollback would make the next attempt read all keys again.
     /// </summary>

@@ -22,7 +22,8 @@ namespace Paxi.Actors.Epochs;
 //      rewrites the keys whose writes may be lost. All start from equal input, so they reach equal states.
 //
 // If the survivors are a phase-1 quorum of a key, they know all its decisions, and its log continues unchanged. Nothing
-// is rewritten before the final epoch is decided, so the joint epoch can be rolled back like any other.
+// is rewritten before the final epoch is decided, so the joint epoch can be rolled back like any other. A survivor
+// that hears the zone in that epoch does so at once (JointTimeout.cs).
 //
 // A rule that names the lost zone keeps its other zones, and its fz falls if they are too few. A rule with no zone left
 // gets all zones and the default fz.

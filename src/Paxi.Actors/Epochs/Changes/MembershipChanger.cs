@@ -26,7 +26,7 @@ namespace Paxi.Actors.Epochs;
 /// any                     a rollback or another change is stored       refused
 /// any                     the replica stops                            unknown
 /// </code>
-/// A member that drives no change also ends a joint epoch, when it is complete or after <see cref="JointTimeout"/>.
+/// A member that drives no change also ends a joint epoch, when it is complete or <see cref="JointTimeout"/> says so.
 /// </remarks>
 internal sealed class MembershipChanger(
     IEpochHost host, IEpochState state, EpochOptions options, InSyncSet inSync, MembershipRules rules,
@@ -43,7 +43,10 @@ internal sealed class MembershipChanger(
     public bool IsActive => _change is not null;
 
     /// <summary>Whether the joint epoch can end now, in one direction or the other.</summary>
-    public bool CanEndJointEpoch => rules.CanLeaveJointEpoch() || _change?.Phase is RollingBack || timeout.HasExpired;
+    public bool CanEndJointEpoch => rules.CanLeaveJointEpoch() || MustRollBack || timeout.HasExpired;
+
+    /// <summary>Whether the joint epoch must be rolled back at once, even if it is complete.</summary>
+    public bool MustRollBack => _change?.Phase is RollingBack || timeout.HasZoneReturned;
 
     /// <param name="reply">Is called once, with the outcome.</param>
     /// <returns>False if the request was refused at once.</returns>
@@ -297,7 +300,7 @@ internal sealed class MembershipChanger(
 
     private Epoch? EpochAfterJoint(Epoch joint)
     {
-        if (_change?.Phase is RollingBack)
+        if (MustRollBack)
         {
             return joint.ToAborted();
         }

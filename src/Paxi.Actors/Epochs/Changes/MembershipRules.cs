@@ -120,11 +120,11 @@ internal sealed class MembershipRules(
     /// Whether every survivor of a zone's removal, or that zone itself, was heard since that time and is running.
     /// Otherwise the joint epoch would be rolled back, and keys whose phase 1 needs the zone would get no owner again.
     /// </summary>
-    public bool HasHeardSurvivorsOrZone(Epoch removal, TimeSpan since)
-    {
-        var heard = Heard(removal, since);
-        return removal.Voters.All(heard.Contains) || heard.Except(removal.Voters).Any();
-    }
+    public bool HasHeardSurvivorsOrZone(Epoch removal, TimeSpan since) =>
+        removal.Voters.All(Heard(removal, since).Contains) || HasHeardZone(removal, since);
+
+    /// <summary>Whether a voter of the zone that is being removed was heard since that time, and is running.</summary>
+    public bool HasHeardZone(Epoch removal, TimeSpan since) => Heard(removal, since).Except(removal.Voters).Any();
 
     /// <summary>
     /// Whether majorities of the old and of the new voters are running and would vote in the joint epoch. Without them,
