@@ -168,6 +168,43 @@ public sealed class PlacementTests
         Done(client, new Set("one/a", s_value));
     }
 
+    /// <summary>The first case fills the router, and the second the coordinator.</summary>
+    [Theory]
+    [InlineData(16, "batch.max-waiting = 16")]
+    [InlineData(1_300, "")]
+    public void Transactions_that_lose_their_quorum_leave_room_for_the_own_prefix(int count, string settings)
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, $"{Rules}\n{settings}");
+        var client = cluster.ClientAt("1.1");
+        Done(client, Pair("one/", "old"));
+        for (var first = 0; first < count; first += 100)
+        {
+            var keys = Enumerable.Range(first, Math.Min(100, count - first));
+            Done(client, new Transact([.. keys.SelectMany(static key => Pair($"{key}", "old").Commands)]));
+        }
+
+        cluster.World.Advance(TimeSpan.FromSeconds(3));
+        var interrupted = cluster.ClientAt("1.1");
+        Done(interrupted, Pair("0", "old"));
+        for (var key = 0; key < count; key++)
+        {
+            interrupted.Send(Pair($"{key}", "new"), static _ => { });
+        }
+
+        CutOffZoneOne(cluster);
+        cluster.World.Advance(TimeSpan.FromSeconds(12));
+        Done(client, Pair("one/", "new"));
+
+        cluster.Network.Heal();
+        cluster.World.Advance(TimeSpan.FromSeconds(3));
+        var parts = Done(cluster.ClientAt("2.1"), new Transact([new Get("0a"), new Get("0b")])).Parts!;
+        Assert.Equal(parts[0].Text, parts[1].Text);
+        cluster.ThrowIfFailed();
+
+        static Transact Pair(string prefix, string value) =>
+            new([new Set($"{prefix}a", value), new Set($"{prefix}b", value)]);
+    }
+
     [Fact]
     public void A_minority_does_not_confirm_its_outdated_placement()
     {

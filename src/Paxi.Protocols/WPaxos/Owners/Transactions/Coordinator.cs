@@ -76,6 +76,9 @@ internal sealed class Coordinator(
     /// <summary>The sum of <see cref="Transaction.ParallelObjects"/> of the running transactions.</summary>
     private int _parallelObjects;
 
+    /// <summary>The number of joint rounds that waited for a missing quorum at the last tick.</summary>
+    private int _stalledRounds;
+
     /// <summary>The number of attempts in progress and of waiting transactions.</summary>
     public int Count => _running.Count + _queue.Count;
 
@@ -180,7 +183,7 @@ internal sealed class Coordinator(
             return;
         }
 
-        if (!HasRoomFor(objects) || !_routing.MayReserve(objects))
+        if (!HasRoomFor(objects) || LacksQuorum(objects) || !_routing.MayReserve(objects))
         {
             router.Drop(request);
             return;
@@ -189,7 +192,11 @@ internal sealed class Coordinator(
         Admit(transaction with { Origin = _routing.OriginOf(objects, request) });
     }
 
-    private bool HasRoomFor(ObjectKey[] objects) => Count < MaxTransactions
+    /// <summary>Whether a transaction would wait for a quorum, in room that the keys of other rules need.</summary>
+    private bool LacksQuorum(ObjectKey[] objects) =>
+        router.Neighbours.Groups.Length > 1 && !router.VotersOf(objects[0]).CanCommit;
+
+    private bool HasRoomFor(ObjectKey[] objects) => Count - _stalledRounds < MaxTransactions
         + (Array.Exists(objects, key => reservations.HasQueue(key) || _queue.IsWanted(key)) ? 0 : UnqueuedReserve);
 
     private void Admit(TransactionRequest transaction)
@@ -475,7 +482,7 @@ internal sealed class Coordinator(
         }
 
         // The learner answers a refusal when it executes it.
-        if (transaction is ClientTransaction { Requests: [{ Refusal: null }, ..] } group)
+        if (transaction is ClientTransaction { Round: not null } group)
         {
             Answer(group, group.Places(after: 1)[0]);
             DelayNextGroup(group);
@@ -659,6 +666,7 @@ internal sealed class Coordinator(
 
         FlushIfQueueHasChanged();
         Recovery.OnTick();
+        ReleaseStalledRounds();
 
         // A failure can end other transactions, by redirecting them.
         foreach (var transaction in _running.Values.ToArray().Where(static running => !running.HasEnded))
@@ -671,6 +679,21 @@ internal sealed class Coordinator(
             {
                 TellLearnerAtFlush(question);
             }
+        }
+    }
+
+    /// <summary>
+    /// A joint round keeps its objects until the quorum returns, but not its room. It still sends its results when it
+    /// is decided. If it fails, its clients resend their transactions.
+    /// </summary>
+    private void ReleaseStalledRounds()
+    {
+        var stalled = _running.Values.Where(one => one.Round is not null && LacksQuorum(one.Objects)).ToList();
+        _stalledRounds = stalled.Count;
+        foreach (var group in stalled.OfType<ClientTransaction>())
+        {
+            Array.ForEach(group.Requests, RemoveWaiting);
+            group.Requests = [];
         }
     }
 
