@@ -55,7 +55,7 @@ internal sealed class CliContext
     /// <summary>Whether something went to standard output since <see cref="BeginCommand"/>.</summary>
     public bool HasPrinted => _printed.IsUsed;
 
-    /// <summary>Whether a subcommand has asked for standard input, which was not available.</summary>
+    /// <summary>Whether the last subcommand has asked for standard input, which was not available.</summary>
     public bool HasRefusedInput { get; private set; }
 
     public bool Terminal { get; }
@@ -118,7 +118,7 @@ internal sealed class CliContext
     public Stream StrictBytes() => _printed.Inner() is var given && OpenPipe is { } open ? open() : given;
 
     /// <summary>Resets the record of the previous command's output.</summary>
-    public void BeginCommand() => (_printed.IsUsed, Error.LastLine) = (false, null);
+    public void BeginCommand() => (_printed.IsUsed, Error.LastLine, HasRefusedInput) = (false, null, false);
 
     /// <summary>Returns and clears the reason why output was lost; null if none was.</summary>
     public string? TakeUnprinted() => _printed.TakeProblem();

@@ -121,6 +121,8 @@ public sealed class ShellTests : CommandLineSpec
     [InlineData("put b ~\nput c 1\n", "use ~ as text")]
     [InlineData("put b '\uFFFD\nput c 1\n'\n", "not valid UTF-8")]
     [InlineData("if cas a 1 2\nthen\nput c 1\nfi\n", "'if' is not supported")]
+    [InlineData("function f {\nput c 1\n}\n", "'function' is not supported")]
+    [InlineData("set -euo pipefail\nput c 1\n", "'set -euo' is not supported")]
     [InlineData("exit 1\nput c 1\n", "exit takes no argument")]
     public async Task A_script_stops_before_a_command_that_is_refused(string rest, string reason)
     {
@@ -151,6 +153,15 @@ public sealed class ShellTests : CommandLineSpec
         var ran = await ShellAsync($"{line}\nput b 1\n");
         Assert.Equal(2, ran.Status);
         Assert.Contains("cannot read standard input", ran.Error, StringComparison.Ordinal);
+        Assert.Empty(Cluster.Sent);
+    }
+
+    [Fact]
+    public async Task The_input_of_a_mistyped_command_is_not_run()
+    {
+        var ran = await ShellAsync("put a - --tll 5\nput b 1\n");
+        Assert.Equal(2, ran.Status);
+        Assert.Contains("the lines after command 1 were not run", ran.Error, StringComparison.Ordinal);
         Assert.Empty(Cluster.Sent);
     }
 

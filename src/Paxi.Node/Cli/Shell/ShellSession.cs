@@ -58,12 +58,11 @@ internal sealed class ShellSession
         try
         {
             var status = ExitStatus.Good;
-            while (await Files.LoadAsync(commands.Read, running.Token) is { } words && !IsExit(words))
+            while (await Files.LoadAsync(commands.Read, running.Token) is { } words && IsCommand(words))
             {
-                RefuseReservedWord(words);
                 status = await RunCommandAsync(words, running.Token) ?? status;
                 running.Token.ThrowIfCancellationRequested();
-                if (_context.HasRefusedInput)
+                if (MayHaveInput(words, status))
                 {
                     _context.Error.WriteLine($"paxi shell: the lines after command {_started} were not run");
                     return ExitStatus.Usage;
@@ -108,7 +107,11 @@ internal sealed class ShellSession
             using var termination = CancelOn(PosixSignal.SIGTERM, ending);
             using var hangup = CancelOn(PosixSignal.SIGHUP, ending);
             history.Save();
-            await RunCommandAsync(words, running.Token);
+            if (MayHaveInput(words, await RunCommandAsync(words, running.Token)))
+            {
+                ConsoleKeys.DiscardPending();
+            }
+
             if (ending.IsCancellationRequested)
             {
                 return ExitStatus.Undecided;
@@ -123,7 +126,7 @@ internal sealed class ShellSession
     {
         try
         {
-            return prompt.Read() is { } words && !IsExit(words) ? words : null;
+            return prompt.Read() is { } words && IsCommand(words) ? words : null;
         }
         catch (UsageException problem)
         {
@@ -175,22 +178,23 @@ internal sealed class ShellSession
         return ExitStatus.Usage;
     }
 
-    /// <exception cref="UsageException">It has an argument. A script must not continue after such a line.</exception>
-    private static bool IsExit(IReadOnlyList<string> words) => words switch
+    /// <summary>Whether the lines after a refused command may have been meant as its standard input.</summary>
+    private bool MayHaveInput(IReadOnlyList<string> words, int? status) =>
+        status == ExitStatus.Usage && (_context.HasRefusedInput || words.Contains("-"));
+
+    /// <returns>False if the words end the session.</returns>
+    /// <exception cref="UsageException">In sh, the words would decide whether the following lines run.</exception>
+    private static bool IsCommand(IReadOnlyList<string> words) => words switch
     {
-        ["exit" or "quit"] => true,
+        ["exit" or "quit"] => false,
         ["exit" or "quit", ..] => throw new UsageException($"{words[0]} takes no argument"),
-        _ => false,
+        ["if" or "while" or "until" or "for" or "case" or "function" or "{" or "!", ..] => throw Unsupported(words[0]),
+        ["set", ['-', >= 'a' and <= 'z', ..] option, ..] => throw Unsupported($"set {option}"),
+        _ => true,
     };
 
-    /// <exception cref="UsageException">The command begins a condition, a loop or a group of sh.</exception>
-    private static void RefuseReservedWord(IReadOnlyList<string> words)
-    {
-        if (words is ["if" or "while" or "until" or "for" or "case" or "{" or "!", ..])
-        {
-            throw new UsageException($"'{words[0]}' is not supported; use a script of sh that calls paxi");
-        }
-    }
+    private static UsageException Unsupported(string syntax) =>
+        new($"'{syntax}' is not supported; use a script of sh that calls paxi");
 
     private SharedCluster OpenCluster(string? config) => config is null
         ? new SharedCluster(_cluster)
