@@ -120,7 +120,7 @@ internal sealed class Replica(ReplicaContext context) : RoleActor
         }
 
         RaisePromise(ballot, prepare);
-        if (ballot.Owner != context.Self) Enter(NewFollower(), leader: prepare is null ? ballot.Owner : _leader);
+        if (ballot.Owner != context.Self && prepare is null) Enter(NewFollower(), leader: ballot.Owner);
         return true;
     }
 

@@ -47,6 +47,20 @@ public sealed class MultiPaxosTests
 public sealed class MultiPaxosRecoveryTests : ClusterSpec
 {
     [Fact]
+    public void A_candidate_that_hears_nobody_does_not_stop_the_others()
+    {
+        var cluster = StartCluster(new MultiPaxosProtocol(), nodes: 3);
+        AwaitAssert(() => Assert.NotNull(cluster.Leader));
+        var deaf = cluster.Replicas.First(id => id != cluster.Leader);
+        var others = cluster.Replicas.Where(id => id != deaf).ToArray();
+
+        cluster.Network.CutOneWay([.. others.Select(static id => $"{id}")], [$"{deaf}"]);
+        World.Advance(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(Outcome.Done, cluster.AddClient(others).Execute(new Set("k", "v")).Outcome);
+    }
+
+    [Fact]
     public void A_new_leader_recovers_votes_that_do_not_fit_in_one_promise()
     {
         var cluster = StartCluster(new MultiPaxosProtocol(), nodes: 3);
