@@ -35,8 +35,10 @@ jobs:
       image: debian:bookworm
       options: --init
     steps:
-      - name: Install what the .NET SDK and the checkout need
-        run: apt-get update -q && apt-get install -q -y --no-install-recommends ca-certificates curl git libicu72 procps
+      - name: Install what the .NET SDK, Node.js and the checkout need
+        run: >-
+          apt-get update -q &&
+          apt-get install -q -y --no-install-recommends ca-certificates curl git libatomic1 libicu72 procps
       - uses: actions/checkout@v5
         with:
           # The compatibility checks build the released versions from the history.
