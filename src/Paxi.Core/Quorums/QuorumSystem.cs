@@ -60,8 +60,7 @@ public abstract class QuorumSystem
     }
 
     /// <summary>
-    /// A smallest phase-1 quorum that starts with the member at index <paramref name="self"/> and its zone. A quorum
-    /// read asks these members.
+    /// A smallest phase-1 quorum that starts with the member at index <paramref name="self"/> and its zone.
     /// </summary>
     public abstract VoteSet SmallestPhase1(int self);
 
