@@ -67,8 +67,7 @@ internal sealed class Replica(ReplicaContext context) : RoleActor
     public const string Role = "replica";
     public static readonly LogRoles Log = new(Keeper: Role);
     private const byte PromiseTable = 4;
-    private const int MaxOpenSlots = 64;
-    private const int MaxWaitingBatches = 256;
+    private const int MaxOpenSlots = 64, MaxWaitingBatches = 256;
 
     private readonly LogKeeper _log = LogKeeper.Open(context, LogOptions.Create(context.Settings, Log));
     private readonly Random _random = context.Random("election");
@@ -120,7 +119,8 @@ internal sealed class Replica(ReplicaContext context) : RoleActor
         }
 
         RaisePromise(ballot, prepare);
-        if (ballot.Owner != context.Self && prepare is null) Enter(NewFollower(), leader: ballot.Owner);
+        if (ballot.Owner == context.Self || (_state is Follower { Asked: { } last } && last == prepare)) return true;
+        Enter(NewFollower() with { Asked = prepare }, leader: prepare is null ? ballot.Owner : _leader);
         return true;
     }
 
@@ -287,7 +287,7 @@ internal sealed class Replica(ReplicaContext context) : RoleActor
     private Follower NewFollower() => new(Now + (_electionTimeout * (1 + _random.NextDouble())));
 
     private abstract record State;
-    private sealed record Follower(TimeSpan Timeout) : State;
+    private sealed record Follower(TimeSpan Timeout, Prepare? Asked = null) : State; // A resend is no progress.
     private sealed record Leader(Queue<Batch> Waiting, Dictionary<long, VoteSet> Open) : State;
     private sealed record Candidate(Dictionary<long, LogEntry> Votes, Dictionary<ReplicaId, long> ReportedTo) : State
     {

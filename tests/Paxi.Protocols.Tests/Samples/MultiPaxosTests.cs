@@ -7,6 +7,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Quorums;
 using Paxi.TestKit;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
 using Paxi.Tests;
 using Xunit;
 
@@ -67,7 +68,7 @@ public sealed class MultiPaxosRecoveryTests : ClusterSpec
         AwaitAssert(() => Assert.NotNull(cluster.Leader));
         var leader = cluster.Leader!.Value;
         var followers = cluster.Replicas.Where(id => id != leader).ToArray();
-        string[] keys = ["a", "b", "c"];
+        string[] keys = [.. Enumerable.Range(0, 12).Select(static key => $"k{key}")];
         var writers = keys.Select(key => (Key: key, Client: cluster.AddClient([leader]))).ToList();
         writers.ForEach(static each => each.Client.Execute(new Set(each.Key, "old")));
         var wire = CreateTestProbe();
@@ -91,7 +92,12 @@ public sealed class MultiPaxosRecoveryTests : ClusterSpec
         World.Advance(TimeSpan.FromMilliseconds(10));
         cluster.Node(leader).Crash();
 
+        // Phase 1 then takes longer than an election timeout.
+        cluster.Network.Link(followers[0], followers[1]).Delay =
+            DelayDistribution.Constant(TimeSpan.FromMilliseconds(150));
+
         wire.FishForMessage<Promise>(static promise => promise.HasMore);
+        World.Advance(TimeSpan.FromSeconds(5));
         var reader = cluster.AddClient(followers);
         Assert.All(keys, key => Assert.Equal(value, reader.Execute(new Get(key)).Text));
     }
