@@ -257,6 +257,9 @@ internal sealed class MembershipChanger(
             Fail(change, (change.Phase, change.IsUndoneIn(epoch)) switch
             {
                 (RollingBack rollback, true) => $"{rollback.Reason}; {change.Unchanged}",
+                (Joint, true) when change is ZoneRemoval { Request.Zone: var zone } =>
+                    $"the removal was rolled back, because a survivor has heard zone {zone}, or was down for too long; "
+                    + $"stop all replicas of that zone, start all others, and try again; {change.Unchanged}",
                 (Joint, true) => $"the voters have rolled the change back; {change.Unchanged}",
                 _ => $"another change came first: {epoch}",
             });
