@@ -693,7 +693,8 @@ internal sealed class Coordinator(
         foreach (var group in stalled.OfType<ClientTransaction>())
         {
             Array.ForEach(group.Requests, RemoveWaiting);
-            group.Requests = [];
+            _parallelObjects -= group.ParallelObjects ?? 0;
+            (group.Requests, group.ParallelObjects) = ([], 0);
         }
     }
 
