@@ -180,7 +180,8 @@ internal sealed class ShellSession
 
     /// <summary>Whether the lines after a refused command may have been meant as its standard input.</summary>
     private bool MayHaveInput(IReadOnlyList<string> words, int? status) =>
-        status == ExitStatus.Usage && (_context.HasRefusedInput || words.Contains("-"));
+        status == ExitStatus.Usage
+        && (_context.HasRefusedInput || words.TakeWhile(static word => word != "--").Contains("-"));
 
     /// <returns>False if the words end the session.</returns>
     /// <exception cref="UsageException">In sh, the words would decide whether the following lines run.</exception>
