@@ -33,6 +33,21 @@ public sealed class LongLifeTests(ITestOutputHelper output) : SweepScenario
     [ExtendedFact]
     public void The_store_is_as_small_and_as_local_after_a_year_as_at_half_time() => Live(days: 360);
 
+    [Fact]
+    public void Keys_whose_owner_restarts_after_a_transaction_stay_in_its_zone()
+    {
+        Start(nodes: 3);
+        var keys = Enumerable.Range(0, 40).Select(static index => KeyOf(1, index)).ToArray();
+        Done(Cluster.ClientAt("1.1").Execute(new Transact([.. keys.Select(key => new Set(key, Padded()))])));
+        Pass(0.3);
+
+        Cluster.Node("1.1").Restart();
+        Pass(15);
+
+        Assert.Equal(0, Figure("3.3", WPaxosRoles.Learner, "receipts"));
+        Assert.All(keys, key => Assert.Equal(1, (int?)Cluster.LeaderOf(key)?.Zone));
+    }
+
     private static string KeyOf(int zone, int index) => $"zone{zone}/{index}";
 
     private void Live(int days)

@@ -97,12 +97,15 @@ internal sealed class ReceiptCleanup(
             due.Add(cleanup);
             held.CheckAt = now + options.ElectionTimeout;
 
-            // The deadline is randomized, so that one replica asks before the others do.
-            held.Deadline ??= now + (OverdueTimeouts * options.ElectionTimeout * (1 + _random.NextDouble()));
+            // The last owner may only have restarted its roles. It asks first, so that the object stays in its zone.
+            // The other deadlines are randomized, so that one replica asks before the others do.
+            var ballot = table.Find(key).Ballot;
+            held.Deadline ??= now + (options.ElectionTimeout
+                * (ballot.Owner == context.Self ? 1 : OverdueTimeouts * (1 + _random.NextDouble())));
             if (now >= held.Deadline && unsettled.Count < MaxUnsettled)
             {
                 held.Deadline = null;
-                unsettled.Add((key, table.Find(key).Ballot));
+                unsettled.Add((key, ballot));
             }
         }
 
