@@ -1,10 +1,13 @@
 using System.Text;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Node.Cli;
 using Paxi.Node.Export;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
 
-/// <summary>Samples of the field <c>limits</c> in the last line of a backup.</summary>
+/// <summary>The field <c>limits</c> in the last line of a backup.</summary>
 public sealed class BackupLimitsTests
 {
     [Fact]
@@ -14,6 +17,19 @@ public sealed class BackupLimitsTests
 
     [Fact]
     public void A_later_format_is_ignored() => Assert.Null(Read("""{"format":2,"quota_bytes":"1g"}"""));
+
+    [Theory]
+    [InlineData(true, 7L)]
+    [InlineData(false, null)]
+    public async Task A_replica_that_has_not_yet_enabled_revisions_is_asked_again(bool hasHistory, long? expected)
+    {
+        var answers = new Queue<long?>([null, 7]);
+        var retention = await ClusterLimits.ReadRetentionAsync(Answer, hasHistory, CancellationToken.None);
+        Assert.Equal(expected, retention!.HistoryBytes);
+
+        Task<Reply> Answer() => Task.FromResult(
+            new Reply { Outcome = Outcome.Done, Store = new RetentionResult(answers.Dequeue(), 16, null, 0, false) });
+    }
 
     private static BackupLimits? Read(string limits)
     {

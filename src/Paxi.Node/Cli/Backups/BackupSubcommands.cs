@@ -192,8 +192,9 @@ internal static class BackupSubcommands
         {
             if (summary.Limits is { } limits)
             {
-                ClusterLimits.ReportDifferences(
-                    context.Error, limits, await ClusterLimits.ReadAsync(call, cluster, cancellation));
+                var hasHistory = protocol.HasTotalOrder && limits.HistoryBytes is not null;
+                var current = await ClusterLimits.ReadAsync(call, cluster, hasHistory, cancellation);
+                ClusterLimits.ReportDifferences(context.Error, limits, current);
             }
 
             var preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);

@@ -1,5 +1,7 @@
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Node.Backups;
 using Paxi.Node.Export;
 
 namespace Paxi.Node.Cli;
@@ -8,16 +10,29 @@ namespace Paxi.Node.Cli;
 internal static class ClusterLimits
 {
     /// <summary>What the protocol lacks, or the user may not read, is left out.</summary>
+    /// <param name="hasHistory">Whether the cluster is expected to have revisions, and so a history.</param>
     public static async Task<BackupLimits> ReadAsync(
-        StoreCall call, IClusterAccess cluster, CancellationToken cancellation)
+        StoreCall call, IClusterAccess cluster, bool hasHistory, CancellationToken cancellation)
     {
         var quotas = await ClusterQuotas.ReadAsync(cluster, cancellation);
-        var reply = await call.Client.SendAsync(
-            new GetRetention { Mode = ReadMode.Any, Timeout = call.Timeout }, cancellation);
-        var retention = reply.Store as RetentionResult;
+        var read = new GetRetention { Mode = ReadMode.Any, Timeout = call.Timeout };
+        var retention = await ReadRetentionAsync(
+            () => call.Client.SendAsync(read, cancellation), hasHistory, cancellation);
         return new(
             quotas.MaxBy(static quota => quota.Version) is { Set: > 0 } newest ? newest.Set : null,
             retention?.HistoryBytes, retention?.MaxVersions, retention?.MaxOldVersionBytes);
+    }
+
+    /// <summary>
+    /// One replica answers, because a linearizable read could raise the feature level. The caller's first scan may have
+    /// only just enabled revisions, so a replica that reports no history is behind, and is asked again.
+    /// </summary>
+    public static async Task<RetentionResult?> ReadRetentionAsync(
+        Func<Task<Reply>> read, bool hasHistory, CancellationToken cancellation)
+    {
+        var reply = await RepeatedWrite.SendAsync(
+            read, answer => !hasHistory || answer.Store is not RetentionResult { HistoryBytes: null }, cancellation);
+        return reply.Store as RetentionResult;
     }
 
     public static void ReportDifferences(TextWriter output, BackupLimits saved, BackupLimits target)

@@ -66,7 +66,9 @@ internal sealed class QuorumBackup(
     {
         var perKey = await ClusterKeys.OpenPerKeyAsync(call, cluster, Range, cancellation);
         _hasQuorum = perKey is null;
-        _limits = target.IsSealed ? await ClusterLimits.ReadAsync(call, cluster, cancellation) : null;
+        _limits = target.IsSealed
+            ? await ClusterLimits.ReadAsync(call, cluster, hasHistory: perKey is null, cancellation)
+            : null;
         if (perKey is null)
         {
             return await SaveRevisionAsync();
