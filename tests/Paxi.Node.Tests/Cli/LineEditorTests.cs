@@ -104,6 +104,20 @@ public sealed class LineEditorTests : IDisposable
         Assert.Equal(["first", "second", "get a"], _history.Lines);
     }
 
+    [Theory]
+    [InlineData("put a $x‹Enter›delete b‹Enter›‹Enter›delete c‹Enter›‹^C›")]
+    [InlineData("put a 'x‹Enter›‹^C›")]
+    public void The_lines_after_a_refused_command_are_ignored_until_it_is_abandoned(string refused)
+    {
+        var keys = new Script(refused + "get a‹Enter›");
+        var editor = new LineEditor(_output, keys, static () => 40, _history, static (_, _) => new Completions(0, []));
+        var prompt = new ShellPrompt(editor, _history, static text => text);
+
+        Assert.Throws<UsageException>(prompt.Read);
+        prompt.IgnoreRest();
+        Assert.Equal(["get", "a"], prompt.Read());
+    }
+
     [Fact]
     public void TheHistoryIsBounded()
     {

@@ -6,11 +6,28 @@ internal sealed class ShellPrompt(LineEditor editor, ShellHistory history, Func<
 {
     private const string First = "paxi> ";
     private const string Further = "> ";
+    private const string Ignored = "ignored until Ctrl-C> ";
+
+    /// <summary>Whether the user has ended the last command with Ctrl-C or Ctrl-D.</summary>
+    private bool _wasAbandoned;
+
+    /// <summary>
+    /// Ignores the lines after a refused command. They may belong to it, as the body of a pasted condition does, and
+    /// only the user knows when all of them have arrived.
+    /// </summary>
+    public void IgnoreRest()
+    {
+        while (!_wasAbandoned)
+        {
+            _wasAbandoned = editor.Read(Ignored, style(Ignored), isContinuation: true) is null;
+        }
+    }
 
     /// <inheritdoc cref="ShellWords.Read"/>
     public IReadOnlyList<string>? Read()
     {
         var (lines, line, place) = (0, "", 0);
+        _wasAbandoned = false;
         try
         {
             return new ShellWords(Next).Read();
@@ -32,6 +49,7 @@ internal sealed class ShellPrompt(LineEditor editor, ShellHistory history, Func<
                 var prompt = isContinuation ? Further : First;
                 if (editor.Read(prompt, style(prompt), isContinuation) is not { } typed)
                 {
+                    _wasAbandoned = true;
                     return -1;
                 }
 

@@ -98,7 +98,8 @@ internal sealed class ShellSession
         var history = ShellHistory.Load(ShellHistory.DefaultFile);
         var editor = new LineEditor(_context.Out, new ConsoleKeys(), () => _context.Width, history, _completion.Complete);
         var prompt = new ShellPrompt(editor, history, text => Styled.Text(_context, text, "bold"));
-        while (ReadAt(prompt) is { } words)
+        var mayHaveInput = false;
+        while (ReadAt(prompt, mayHaveInput) is { } words)
         {
             // A signal that ends the shell first lets the command delete its unfinished files.
             using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -107,32 +108,35 @@ internal sealed class ShellSession
             using var termination = CancelOn(PosixSignal.SIGTERM, ending);
             using var hangup = CancelOn(PosixSignal.SIGHUP, ending);
             history.Save();
-            if (MayHaveInput(words, await RunCommandAsync(words, running.Token)))
-            {
-                ConsoleKeys.DiscardPending();
-            }
-
+            var status = await RunCommandAsync(words, running.Token);
             if (ending.IsCancellationRequested)
             {
                 return ExitStatus.Undecided;
             }
+
+            mayHaveInput = MayHaveInput(words, status);
         }
 
         return ExitStatus.Good;
     }
 
+    /// <param name="skipsInput">Whether the next lines may be meant as input of the last command.</param>
     /// <returns>No words for a refused command, and null if the user quits.</returns>
-    private IReadOnlyList<string>? ReadAt(ShellPrompt prompt)
+    private IReadOnlyList<string>? ReadAt(ShellPrompt prompt, bool skipsInput)
     {
+        if (skipsInput)
+        {
+            prompt.IgnoreRest();
+        }
+
         try
         {
             return prompt.Read() is { } words && IsCommand(words) ? words : null;
         }
         catch (UsageException problem)
         {
-            // Lines that were pasted with the command may belong to it, as those of a here-document do.
-            ConsoleKeys.DiscardPending();
             Refuse(problem.Message);
+            prompt.IgnoreRest();
             return [];
         }
     }
@@ -235,14 +239,6 @@ internal sealed class ShellSession
     /// <summary>Reads key presses. Ctrl-C is ordinary input at the prompt, and a signal while a command runs.</summary>
     private sealed class ConsoleKeys : IKeys
     {
-        public static void DiscardPending()
-        {
-            while (Console.KeyAvailable)
-            {
-                Console.ReadKey(intercept: true);
-            }
-        }
-
         public ConsoleKeyInfo Read()
         {
             Console.TreatControlCAsInput = true;
