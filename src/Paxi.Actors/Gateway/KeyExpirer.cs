@@ -45,6 +45,9 @@ internal sealed class KeyExpirer(
     private ulong _minSessionId;
     private long _sequence;
 
+    /// <summary>Whether the last block has repeated one whose session had expired.</summary>
+    private bool _isRepeated;
+
     /// <summary>Whether each block starts with the empty command, for protocols that open sessions with it.</summary>
     public bool OpensSession { get; init; }
 
@@ -58,11 +61,55 @@ internal sealed class KeyExpirer(
             return;
         }
 
-        if (deadlines.TakeDue(queue, count, now, Timeout) is not [_, ..] due)
+        if (deadlines.TakeDue(queue, count, now, Timeout) is [_, ..] due)
+        {
+            Send(due, isRepeated: false);
+        }
+    }
+
+    public void Take(IClientReply reply)
+    {
+        if (reply is not ClientReplies replies || replies.Session != _session)
         {
             return;
         }
 
+        List<ExpiringKey> refused = [];
+        try
+        {
+            for (var reader = new ResultReader(replies); reader.Next();)
+            {
+                if (reader.Status == CommandStatus.SessionExpired)
+                {
+                    // An expiry may be executed twice, so it is simply sent again in a new session.
+                    (_session, _minSessionId) = (null, Math.Max(_minSessionId, reader.Floor));
+                    refused.AddRange(_isRepeated ? [] : _unanswered.Values);
+                    _unanswered.Clear();
+                }
+                else if (_unanswered.Remove(reader.Sequence, out var expire) && reader.Status == CommandStatus.Done)
+                {
+                    deadlines.Forget(expire);
+                }
+            }
+        }
+        catch (WireFormatException)
+        {
+            // A malformed answer of a peer counts as lost.
+        }
+
+        // When these keys are due again, another epoch may have replaced this expirer, and with it the session's floor.
+        if (refused.Count > 0)
+        {
+            Send(refused, isRepeated: true);
+        }
+        else
+        {
+            Propose();
+        }
+    }
+
+    private void Send(List<ExpiringKey> due, bool isRepeated)
+    {
         // The keys that were taken are due again after the timeout.
         if (!TryChooseSession(out var session))
         {
@@ -70,7 +117,7 @@ internal sealed class KeyExpirer(
         }
 
         _unanswered.Clear();
-        _sentAt = now;
+        (_sentAt, _isRepeated) = (clock.MonotonicClock, isRepeated);
         var (lowest, commands) = (_sequence + 1, new List<(long, ReadOnlyMemory<byte>)>(due.Count));
         if (OpensSession)
         {
@@ -87,37 +134,6 @@ internal sealed class KeyExpirer(
 
         var block = BatchWriter.Block(session, lowest, commands);
         pass(new IncomingBatch(block, session, _sequence, ReadMode.Log, Origin.Of(gateway), 0));
-    }
-
-    public void Take(IClientReply reply)
-    {
-        if (reply is not ClientReplies replies || replies.Session != _session)
-        {
-            return;
-        }
-
-        try
-        {
-            for (var reader = new ResultReader(replies); reader.Next();)
-            {
-                if (reader.Status == CommandStatus.SessionExpired)
-                {
-                    // An expiry may be executed twice, so it is simply sent again in a new session.
-                    (_session, _minSessionId) = (null, Math.Max(_minSessionId, reader.Floor));
-                    _unanswered.Clear();
-                }
-                else if (_unanswered.Remove(reader.Sequence, out var expire) && reader.Status == CommandStatus.Done)
-                {
-                    deadlines.Forget(expire);
-                }
-            }
-        }
-        catch (WireFormatException)
-        {
-            // A malformed answer of a peer counts as lost.
-        }
-
-        Propose();
     }
 
     private bool TryChooseSession(out ulong session)

@@ -65,6 +65,20 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
     }
 
     [Fact]
+    public void An_expiry_whose_session_is_below_the_floor_is_repeated_at_once()
+    {
+        Start("sessions.max = 2");
+        var writers = Enumerable.Range(0, 60).Select(_ => Cluster.ClientAt("1.1")).ToList();
+
+        // A client's first write may only show it the floor, which the evictions raise.
+        writers.ForEach(writer => Array.ForEach([1, 2], _ => writer.Execute(new Set("k", Value()))));
+        Done(writers[^1].Execute(new Actors.Store.Put("k", Value()) { TimeToLive = TimeSpan.FromSeconds(1) }));
+        Pass(1.5);
+
+        Assert.Null(Do("1.1", new Get("k")).Value);
+    }
+
+    [Fact]
     public void A_client_continues_in_its_first_session_whatever_the_clocks_say()
     {
         Start(AnyGain);
