@@ -204,14 +204,18 @@ internal sealed class LeaseClock
     {
         // A process that was paused for this long has not accepted renewals either.
         var elapsed = now - _countsFrom > Outage ? TimeSpan.Zero : Max(TimeSpan.Zero, now - _countsFrom);
+
+        // At a takeover, the last round trip may be from a time of slow writes, and would prolong leases needlessly.
+        var allowance = TimeSpan.Zero;
         if (_proposal is { HasCounted: true } own && own.Tick.After == last - 1)
         {
             elapsed += Min(_roundTrip, own.Tick.Allowance);
+            allowance = Min(1.5 * _roundTrip, StoreLimits.MaxTickCredit);
         }
 
         CheckElapsed(elapsed, passed: now - _countedUntil);
         _countedUntil = now;
-        return new Tick(last, elapsed * _driftFactor) { Allowance = Min(1.5 * _roundTrip, StoreLimits.MaxTickCredit) };
+        return new Tick(last, elapsed * _driftFactor) { Allowance = allowance };
     }
 
     /// <summary>Schedules the next tick, unless one is in flight.</summary>

@@ -95,6 +95,36 @@ public sealed class LeaseClockPropertyTests : ITimeProvider
         Assert.InRange(ended!.Value - _granted[1], TimeToLive, TimeToLive + TimeSpan.FromSeconds(late));
     }
 
+    /// <summary>
+    /// One tick of the first replica is slow, so the second takes over. Much later, a lease is granted just as the
+    /// second fails. It may be late by the longest takeover delay of 1.4 s, and the usual 0.3 s.
+    /// </summary>
+    [Theory]
+    [InlineData(20.0)]
+    [InlineData(20.3)]
+    [InlineData(20.6)]
+    public void A_takeover_does_not_prolong_a_lease_by_an_old_round_trip(double seconds)
+    {
+        var failsAt = TimeSpan.FromSeconds(seconds);
+        var state = new ReplicatedState(_store, new SessionLimits());
+        _store.Execute(StoreBodies.MarkedBegin(1 << 20), new ArrayBufferWriter<byte>());
+        foreach (var voter in Voters)
+        {
+            AddClock(voter, state, new SeededRandom((ulong)voter.Node), () =>
+                voter == Voters[0] && MonotonicClock.TotalSeconds is >= 5 and < 6 ? TimeSpan.FromSeconds(2)
+                : voter == Voters[1] && MonotonicClock >= failsAt ? TimeSpan.FromMinutes(1)
+                : TimeSpan.Zero);
+        }
+
+        TimeSpan? ended = null;
+        _store.StateChanged += notification =>
+            ended ??= _granted.Count == 2 && notification.Leases == 1 ? MonotonicClock : null;
+        Grant(TimeSpan.FromSeconds(60));
+        After(failsAt, Grant);
+        Run();
+        Assert.InRange(ended!.Value - failsAt, TimeToLive, TimeToLive + TimeSpan.FromSeconds(1.7));
+    }
+
     /// <summary>Grants are rare, so the pause changes often. Earlier releases never take the long one.</summary>
     [Theory]
     [InlineData(5, 0b000, 0.5)]
