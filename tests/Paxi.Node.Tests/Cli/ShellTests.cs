@@ -157,9 +157,19 @@ public sealed class ShellTests : CommandLineSpec
     }
 
     [Fact]
-    public async Task The_input_of_a_mistyped_command_is_not_run()
+    public async Task An_argument_of_a_locked_command_is_not_standard_input()
     {
-        var ran = await ShellAsync("put a - --tll 5\nput b 1\n");
+        var ran = await ShellAsync("paxi lock --ttl never a -- cat -\nput b 1\n");
+        Assert.Equal((0, "ok\n"), (ran.Status, ran.Out));
+    }
+
+    [Theory]
+    [InlineData("put a - --tll 5")]
+    [InlineData("put --ttl never -- a -")]
+    [InlineData("put a --file /dev/stdin --ttl never")]
+    public async Task The_input_of_a_mistyped_command_is_not_run(string line)
+    {
+        var ran = await ShellAsync($"{line}\nput b 1\n");
         Assert.Equal(2, ran.Status);
         Assert.Contains("the lines after command 1 were not run", ran.Error, StringComparison.Ordinal);
         Assert.Empty(Cluster.Sent);

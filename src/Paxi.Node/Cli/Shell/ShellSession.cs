@@ -185,7 +185,11 @@ internal sealed class ShellSession
     /// <summary>Whether the lines after a refused command may have been meant as its standard input.</summary>
     private bool MayHaveInput(IReadOnlyList<string> words, int? status) =>
         status == ExitStatus.Usage
-        && (_context.HasRefusedInput || words.TakeWhile(static word => word != "--").Contains("-"));
+        && (_context.HasRefusedInput || OwnArguments(words).Any(static word => word is "-" or "/dev/stdin"));
+
+    /// <summary>The words without the program that <c>lock</c> runs, which has its own standard input.</summary>
+    private static IEnumerable<string> OwnArguments(IReadOnlyList<string> words) =>
+        words is ["lock", ..] or ["paxi", "lock", ..] ? words.TakeWhile(static word => word != "--") : words;
 
     /// <returns>False if the words end the session.</returns>
     /// <exception cref="UsageException">In sh, the words would decide whether the following lines run.</exception>
