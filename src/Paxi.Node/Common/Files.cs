@@ -90,7 +90,10 @@ internal static class Files
 
     /// <summary>Whether the path is <c>-</c> or refers to standard input, like <c>/dev/stdin</c>.</summary>
     public static bool IsStandardInput(string path) =>
-        path == "-" || (path.Length > 0 && !OperatingSystem.IsWindows() && AreSame(path, "/dev/stdin"));
+        path == "-" || (CanBePath(path) && !OperatingSystem.IsWindows() && AreSame(path, "/dev/stdin"));
+
+    /// <summary>Linux opens no path of 4,096 bytes or more.</summary>
+    private static bool CanBePath(string text) => text.Length is > 0 and < 4096;
 
     public static bool IsOfThePath(Exception problem) =>
         problem is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException;

@@ -164,6 +164,19 @@ public sealed class ShellTests : CommandLineSpec
     }
 
     [Theory]
+    [InlineData("put a=- --tll 5")]
+    [InlineData("put a '' --tll=")]
+    public async Task A_script_continues_after_a_mistyped_command_without_input(string line)
+    {
+        var ran = await ShellAsync($"{line}\nput b 1\n");
+        Assert.Equal((0, "ok\n"), (ran.Status, ran.Out));
+    }
+
+    [LinuxTheory]
+    [InlineData("put a --file=- --ttl never")]
+    [InlineData("put a --file:- --ttl never")]
+    [InlineData("putt a --file /dev/fd/0")]
+    [InlineData("put a --fiel=//dev/stdin")]
     [InlineData("put a - --tll 5")]
     [InlineData("put --ttl never -- a -")]
     [InlineData("put a --file /dev/stdin --ttl never")]

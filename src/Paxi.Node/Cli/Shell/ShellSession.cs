@@ -185,7 +185,10 @@ internal sealed class ShellSession
     /// <summary>Whether the lines after a refused command may have been meant as its standard input.</summary>
     private bool MayHaveInput(IReadOnlyList<string> words, int? status) =>
         status == ExitStatus.Usage
-        && (_context.HasRefusedInput || OwnArguments(words).Any(static word => word is "-" or "/dev/stdin"));
+        && (_context.HasRefusedInput || OwnArguments(words).Select(ValueOf).Any(Files.IsStandardInput));
+
+    /// <summary>The value of an option such as <c>--file=-</c>, or else the whole word.</summary>
+    private static string ValueOf(string word) => word.StartsWith('-') ? word.Split(['=', ':'], 2)[^1] : word;
 
     /// <summary>The words without the program that <c>lock</c> runs, which has its own standard input.</summary>
     private static IEnumerable<string> OwnArguments(IReadOnlyList<string> words) =>
