@@ -164,8 +164,13 @@ public sealed class VersusEtcdTests
         Assert.Contains(part, Assert.Single(error.ToString().TrimEnd().Split('\n')), StringComparison.Ordinal);
     }
 
+    /// <summary>
+    /// It needs the whole machine. Replicas that wait for a core during the backlog suspect each other, and their
+    /// clients then rightly repeat the reads in flight.
+    /// </summary>
     [ExtendedFact]
     [Trait("Category", "processes")]
+    [Trait("Category", "exclusive")]
     public async Task Ranges_succeed_and_an_outage_adds_few_bytes()
     {
         var report = await MeasureAsync("--only ranges,outage --turns 1 --warm-up 2 --after-outage 8");
