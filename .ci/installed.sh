@@ -15,6 +15,10 @@ installed() { # installed FOLDER [env SETTING...]
     "${building_in_background[@]}" deploy/build-archive "$folder/archive"
   timeout 300 dotnet pack -c Release --no-build -warnaserror "-p:MinVerVersionOverride=$version" -o "$folder/feed" >"$log" 2>&1
   count "dotnet pack" $?
+  # Packing paxi-bench asks for the first target, which can happen before paxi itself is packed.
+  timeout 120 dotnet msbuild src/Paxi.Node '-t:GetCopyToPublishDirectoryItems;ResolveReferences' \
+    -p:Configuration=Release -p:BuildProjectReferences=false -getItem:ReferenceCopyLocalPaths | grep Paxi.Remoting.dll >/dev/null
+  count "the tool paxi has its libraries if paxi-bench is packed first" $?
   (cd "$folder" && tool paxi && tool paxi-bench) >>"$log" 2>&1
   count "the tools are installed" $?
   first_run "$folder/empty"
