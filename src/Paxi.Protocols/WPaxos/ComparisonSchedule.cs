@@ -20,9 +20,6 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// </summary>
     private const int SettleTimeouts = 60;
 
-    /// <summary>Tables that have differed for this long are compared even if they are still changing.</summary>
-    private static readonly TimeSpan MaxDifferenceAge = TimeSpan.FromSeconds(30);
-
     /// <summary>The peers, with those of the local zone first, because they are near.</summary>
     private readonly Peer[] _peers =
     [
@@ -143,7 +140,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         // A heartbeat between two ticks repeats the last digest, so two equal ones do not show an unchanged table.
         var isStable = now - peer.ChangedAt > 1.5 * options.HeartbeatInterval;
         var since = peer.DiffersSince ??= now;
-        if ((isStable && !context.Saturation.MayBeQueued(since, now)) || now - since > MaxDifferenceAge)
+        if ((isStable && !context.Saturation.MayBeQueued(since, now)) || now - since > MaxDifferenceAge(own.Objects))
         {
             (peer.IsWanted, peer.OwnTable, peer.DiffersSince) = (true, null, now);
         }
@@ -187,6 +184,13 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
             context.Role(WPaxosRoles.Learner).Tell(new CompareTables(next.Id), ActorRefs.NoSender);
         }
     }
+
+    /// <summary>
+    /// Tables that have differed for this long are compared even if they are still changing, as they are under steady
+    /// writes. A comparison reads every object, so the period grows with the table to keep its share of the time small.
+    /// </summary>
+    private static TimeSpan MaxDifferenceAge(long objects) =>
+        TimeSpan.FromSeconds(30 * Math.Max(1, objects / 200_000d));
 
     private bool AreComparisonsEnough()
     {

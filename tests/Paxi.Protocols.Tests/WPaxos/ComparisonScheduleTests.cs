@@ -1,0 +1,33 @@
+using Paxi.Protocols.Tests.Paxos;
+using Paxi.Protocols.WPaxos;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>Under steady writes, the tables of two replicas are never equal when a heartbeat arrives.</summary>
+public sealed class ComparisonScheduleTests() : RoleSpec(WPaxosRoles.Peers, protocol: WPaxosProtocol.WPaxos)
+{
+    [Theory]
+    [InlineData(10, 30)]
+    [InlineData(200_000, 30)]
+    [InlineData(2_000_000, 300)]
+    public void Tables_that_keep_changing_are_compared_less_often_if_they_are_large(long objects, int seconds)
+    {
+        Exchange(objects, 1);
+        Tell(new TablesCompared(Assert.Single(Told<CompareTables>()).Peer, IsComplete: true));
+        Exchange(objects, seconds - 2);
+        Assert.Empty(Told<CompareTables>());
+        Exchange(objects, 2);
+        Assert.Equal(Second, Assert.Single(Told<CompareTables>()).Peer);
+    }
+
+    private void Exchange(long objects, int seconds)
+    {
+        for (var step = 1UL; step <= 20UL * (ulong)seconds; step++)
+        {
+            Tell(new TableKnown(objects, 2 * step, HasCaughtUp: true, Dropped: 0, HasSettled: true));
+            Receive(new PeerHeartbeat(Second, objects, (2 * step) + 1));
+            Advance(50);
+        }
+    }
+}
