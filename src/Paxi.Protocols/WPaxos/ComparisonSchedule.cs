@@ -133,16 +133,16 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
             peer.IsWanted &= heartbeat.Objects == 0;
             peer.IsCompared |= heartbeat.Objects > 0;
             _hasCompleteCopy |= heartbeat.Objects > 0 && peer.HasCaughtUp;
-            peer.DiffersSince = null;
+            peer.Difference = null;
             return true;
         }
 
         // A heartbeat between two ticks repeats the last digest, so two equal ones do not show an unchanged table.
         var isStable = now - peer.ChangedAt > 1.5 * options.HeartbeatInterval;
-        var since = peer.DiffersSince ??= now;
-        if ((isStable && !context.Saturation.MayBeQueued(since, now)) || now - since > MaxDifferenceAge(own.Objects))
+        var (since, deadline) = peer.Difference ??= DifferenceFrom(now, own.Objects);
+        if ((isStable && !context.Saturation.MayBeQueued(since, now)) || now > deadline)
         {
-            (peer.IsWanted, peer.OwnTable, peer.DiffersSince) = (true, null, now);
+            (peer.IsWanted, peer.OwnTable, peer.Difference) = (true, null, DifferenceFrom(now, own.Objects));
         }
 
         return false;
@@ -186,11 +186,11 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     }
 
     /// <summary>
-    /// Tables that have differed for this long are compared even if they are still changing, as they are under steady
+    /// Tables that differ until the deadline are compared even if they are still changing, as they are under steady
     /// writes. A comparison reads every object, so the period grows with the table to keep its share of the time small.
     /// </summary>
-    private static TimeSpan MaxDifferenceAge(long objects) =>
-        TimeSpan.FromSeconds(30 * Math.Max(1, objects / 200_000d));
+    private static (TimeSpan Since, TimeSpan Deadline) DifferenceFrom(TimeSpan now, long objects) =>
+        (now, now + TimeSpan.FromSeconds(30 * Math.Max(1, objects / 200_000d)));
 
     private bool AreComparisonsEnough()
     {
@@ -240,7 +240,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
         public TimeSpan ChangedAt { get; set; }
 
-        public TimeSpan? DiffersSince { get; set; }
+        public (TimeSpan Since, TimeSpan Deadline)? Difference { get; set; }
 
         public bool IsSettling(TimeSpan now) => IsReachable == true && !HasSettled && now <= SettledBy;
 

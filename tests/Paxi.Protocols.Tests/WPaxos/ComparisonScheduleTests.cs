@@ -21,6 +21,15 @@ public sealed class ComparisonScheduleTests() : RoleSpec(WPaxosRoles.Peers, prot
         Assert.Equal(Second, Assert.Single(Told<CompareTables>()).Peer);
     }
 
+    [Fact]
+    public void A_growing_table_does_not_postpone_its_comparison()
+    {
+        Exchange(10, 1);
+        Tell(new TablesCompared(Assert.Single(Told<CompareTables>()).Peer, IsComplete: true));
+        Exchange(2_000_000, 30);
+        Assert.Single(Told<CompareTables>());
+    }
+
     private void Exchange(long objects, int seconds)
     {
         for (var step = 1UL; step <= 20UL * (ulong)seconds; step++)

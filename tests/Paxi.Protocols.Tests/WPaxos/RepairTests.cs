@@ -40,6 +40,35 @@ public sealed class RepairTests
         Assert.True(algorithm == "kpaxos" || compared == Count(store, "compared"), "whole tables were compared");
     }
 
+    /// <summary>With many long names, the peers cannot list everything that they have loaded.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1100)]
+    public void A_write_during_a_partition_arrives_soon_after_it_if_the_peers_have_restarted(int longNames)
+    {
+        using var store = new StoreCluster("wpaxos", s_threeZones);
+        Put(store, "old");
+        store.SetCut(static replica => replica == s_last, true);
+        Put(store, "new");
+        for (var name = 0; name < longNames; name++)
+        {
+            store.Client.Execute(new Set($"{name}".PadRight(1000, 'n'), default));
+        }
+
+        foreach (var peer in (string[])["1.1", "2.1"])
+        {
+            store.Advance(5);
+            store.Cluster.Node(peer).Restart();
+        }
+
+        store.Advance(5);
+        using var traffic = new Traffic(store, "2.1");
+        store.Advance(1);
+        store.SetCut(static replica => replica == s_last, false);
+        store.Advance(1);
+        Assert.Equal("new", ValueAtLast(store));
+    }
+
     [Theory]
     [InlineData("crashes")]
     [InlineData("restarts")]

@@ -130,6 +130,9 @@ internal sealed class LearnerStates(
         var now = clock.MonotonicClock;
         table.Advance(place, isDirty: false);
         retained.Track(place.Object);
+
+        // A peer may have missed this slot, and the time of its execution is not stored.
+        recent.Add(place, now);
         states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
         dead.Note(place.Object, now);
         retained.Limit();
