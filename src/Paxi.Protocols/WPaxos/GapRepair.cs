@@ -56,8 +56,7 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
             owner.AreOthersAsked = false;
         }
 
-        // A message that arrives over a saturated link may have been sent long ago.
-        if (!context.Saturation.MayBeQueued(owner.CoveredUpTo, now, owner.Id))
+        if (IsMessageRecent(owner, now))
         {
             owner.CoveredUpTo = now;
         }
@@ -68,7 +67,7 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
     {
         var peer = Find(id)!;
         peer.IsEqual = isEqual;
-        if (isEqual && peer.Open is { } gap && gap.Since < now)
+        if (IsMessageRecent(peer, now) && isEqual && peer.Open is { } gap && gap.Since < now)
         {
             // The heartbeat may be older than the gap, so the end of the gap remains.
             peer.Open = gap with { Since = now };
@@ -126,6 +125,21 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
         }
     }
 
+    /// <summary>
+    /// Records a message of the peer. It may have been sent long ago if the link is saturated, or if it belongs to the
+    /// backlog that arrives after a silence, such as a pause of this process.
+    /// </summary>
+    private bool IsMessageRecent(Peer peer, TimeSpan now)
+    {
+        if (now - peer.HeardAt > options.ElectionTimeout)
+        {
+            peer.BacklogUntil = now + Margin;
+        }
+
+        peer.HeardAt = now;
+        return now >= peer.BacklogUntil && !context.Saturation.MayBeQueued(peer.CoveredUpTo, now, peer.Id);
+    }
+
     private static void Reopen(Peer peer, Request asked, TimeSpan timeout)
     {
         (peer.Asked, peer.Timeout) = (null, timeout);
@@ -173,6 +187,11 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
 
         /// <summary>Up to this time, the peer's announcements have arrived or belong to a recorded gap.</summary>
         public TimeSpan CoveredUpTo { get; set; }
+
+        /// <summary>Null until the peer's first message.</summary>
+        public TimeSpan? HeardAt { get; set; }
+
+        public TimeSpan BacklogUntil { get; set; }
 
         /// <summary>Whether the other peers are asked for the gaps that this one has left unanswered.</summary>
         public bool AreOthersAsked { get; set; }

@@ -69,6 +69,28 @@ public sealed class RepairTests
         Assert.Equal("new", ValueAtLast(store));
     }
 
+    /// <summary>Messages from before the loss arrive when the pause ends, and must not count as recent.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_write_that_is_lost_during_a_pause_arrives_soon_after_it(bool isBusyBefore)
+    {
+        using var store = new StoreCluster("wpaxos", s_threeZones);
+        Put(store, "old");
+        using var before = isBusyBefore ? new Traffic(store, "2.1") : null;
+        store.Advance(1);
+        store.Cluster.Node(s_last).Pause();
+        store.Advance(0.3);
+        store.SetCut(static replica => replica == s_last, true);
+        Put(store, "new");
+        using var after = isBusyBefore ? null : new Traffic(store, "2.1");
+        store.Advance(5);
+        store.SetCut(static replica => replica == s_last, false);
+        store.Cluster.Node(s_last).Resume();
+        store.Advance(0.6);
+        Assert.Equal("new", ValueAtLast(store));
+    }
+
     [Theory]
     [InlineData("crashes")]
     [InlineData("restarts")]
