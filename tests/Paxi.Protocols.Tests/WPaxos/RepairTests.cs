@@ -40,21 +40,13 @@ public sealed class RepairTests
         Assert.True(algorithm == "kpaxos" || compared == Count(store, "compared"), "whole tables were compared");
     }
 
-    /// <summary>With many long names, the peers cannot list everything that they have loaded.</summary>
-    [Theory]
-    [InlineData(0)]
-    [InlineData(1100)]
-    public void A_write_during_a_partition_arrives_soon_after_it_if_the_peers_have_restarted(int longNames)
+    [Fact]
+    public void A_write_during_a_partition_arrives_soon_after_it_if_the_peers_have_restarted()
     {
         using var store = new StoreCluster("wpaxos", s_threeZones);
         Put(store, "old");
         store.SetCut(static replica => replica == s_last, true);
         Put(store, "new");
-        for (var name = 0; name < longNames; name++)
-        {
-            store.Client.Execute(new Set($"{name}".PadRight(1000, 'n'), default));
-        }
-
         foreach (var peer in (string[])["1.1", "2.1"])
         {
             store.Advance(5);
@@ -67,6 +59,22 @@ public sealed class RepairTests
         store.SetCut(static replica => replica == s_last, false);
         store.Advance(1);
         Assert.Equal("new", ValueAtLast(store));
+    }
+
+    [Fact]
+    public void A_restart_under_writes_causes_few_comparisons_and_then_none()
+    {
+        using var store = new StoreCluster("wpaxos", s_threeZones);
+        Put(store, "old");
+        using var traffic = new Traffic(store, "2.1");
+        store.Advance(2);
+        var before = Count(store, "compared");
+        store.Cluster.Node(s_last).Restart();
+        store.Advance(5);
+        var (compared, requests) = (Count(store, "compared"), Count(store, "gap-requests"));
+        Assert.InRange(compared - before, 0, 4);
+        store.Advance(15);
+        Assert.Equal((compared, requests), (Count(store, "compared"), Count(store, "gap-requests")));
     }
 
     /// <summary>Messages from before the loss arrive when the pause ends, and must not count as recent.</summary>

@@ -123,6 +123,10 @@ internal sealed class LearnerStates(
         }
 
         states.ReportLoaded(isAbsent: key => table.Executed(key) == 0);
+        if (table.Objects > 0)
+        {
+            recent.OnLoaded(clock.MonotonicClock);
+        }
     }
 
     private void OnLoaded(Place place)
@@ -130,9 +134,6 @@ internal sealed class LearnerStates(
         var now = clock.MonotonicClock;
         table.Advance(place, isDirty: false);
         retained.Track(place.Object);
-
-        // A peer may have missed this slot, and the time of its execution is not stored.
-        recent.Add(place, now);
         states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
         dead.Note(place.Object, now);
         retained.Limit();

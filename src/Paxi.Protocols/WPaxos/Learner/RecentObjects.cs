@@ -31,6 +31,9 @@ internal sealed class RecentObjects(ReplicaContext context, LearnerTable table)
         }
     }
 
+    /// <summary>The journal does not say when its slots were executed, so no list of that time is complete.</summary>
+    public void OnLoaded(TimeSpan now) => Array.ForEach(_logs, log => (log.LastAt, log.ForgottenUpTo) = (now, now));
+
     public RecentSlots Answer(RecentRequest request, TimeSpan now)
     {
         var since = now - TimeSpan.FromMilliseconds(request.Milliseconds);

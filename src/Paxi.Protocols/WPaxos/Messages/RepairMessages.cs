@@ -20,8 +20,8 @@ namespace Paxi.Protocols.WPaxos;
 //                                       | <--------------------- RecentSlots |
 //
 // The cost depends on the number of recent writes, and not on the number of objects. Whole tables are compared after a
-// start or a change of quorums, when a peer's list of recent slots is too short, and when they have long differed.
-// A sweep counts as a restart of every owner. None of this affects what is decided.
+// start or a change of quorums, when a peer's list of recent slots is too short or began with its restart, and when
+// they have long differed. A sweep counts as a restart of every owner. None of this affects what is decided.
 
 /// <summary>Router → acceptors, after each batch of announcements. Each heartbeat repeats the last one.</summary>
 /// <param name="Start">As in <see cref="Accepts"/>.</param>
