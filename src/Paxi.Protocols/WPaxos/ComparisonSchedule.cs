@@ -101,6 +101,8 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
     public void Want(ReplicaId id) => Find(id).IsWanted = true;
 
+    public void OnGap(ReplicaId id) => Find(id).HasHadGap = true;
+
     public void WantAll() => Array.ForEach(_peers, static peer => peer.IsWanted = true);
 
     public void SetReachable(ReplicaId id, bool isReachable) => Find(id).IsReachable = isReachable;
@@ -139,10 +141,10 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
         // A heartbeat between two ticks repeats the last digest, so two equal ones do not show an unchanged table.
         var isStable = now - peer.ChangedAt > 1.5 * options.HeartbeatInterval;
-        var (since, deadline) = peer.Difference ??= DifferenceFrom(now, own.Objects);
-        if ((isStable && !context.Saturation.MayBeQueued(since, now)) || now > deadline)
+        var (since, objects) = peer.Difference ??= (now, own.Objects);
+        if ((isStable && !context.Saturation.MayBeQueued(since, now)) || now - since > MaxDifferenceAge(peer, objects))
         {
-            (peer.IsWanted, peer.OwnTable, peer.Difference) = (true, null, DifferenceFrom(now, own.Objects));
+            (peer.IsWanted, peer.OwnTable, peer.Difference) = (true, null, (now, own.Objects));
         }
 
         return false;
@@ -179,18 +181,19 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         if (_running is null && _peers.Where(peer => peer is { IsWanted: true, IsReachable: true }
             && peer.NotBefore <= now).MinBy(static peer => peer.NotBefore) is { } next)
         {
-            (_running, next.IsWanted) = ((next, now, next.HasCaughtUp), false);
+            (_running, next.IsWanted, next.HasHadGap) = ((next, now, next.HasCaughtUp), false, false);
             Count++;
             context.Role(WPaxosRoles.Learner).Tell(new CompareTables(next.Id), ActorRefs.NoSender);
         }
     }
 
     /// <summary>
-    /// Tables that differ until the deadline are compared even if they are still changing, as they are under steady
-    /// writes. A comparison reads every object, so the period grows with the table to keep its share of the time small.
+    /// Tables that have differed for this long are compared even if they are still changing, as they are under steady
+    /// writes. A comparison reads every object, so the period grows with the table. After a gap it stays short,
+    /// because the start of a gap is only an estimate, and the request for recent slots may have missed some.
     /// </summary>
-    private static (TimeSpan Since, TimeSpan Deadline) DifferenceFrom(TimeSpan now, long objects) =>
-        (now, now + TimeSpan.FromSeconds(30 * Math.Max(1, objects / 200_000d)));
+    private static TimeSpan MaxDifferenceAge(Peer peer, long objects) =>
+        TimeSpan.FromSeconds(peer.HasHadGap ? 30 : 30 * Math.Max(1, objects / 200_000d));
 
     private bool AreComparisonsEnough()
     {
@@ -240,7 +243,11 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
         public TimeSpan ChangedAt { get; set; }
 
-        public (TimeSpan Since, TimeSpan Deadline)? Difference { get; set; }
+        /// <summary>Since when the tables have differed, and the size of the local table at that time.</summary>
+        public (TimeSpan Since, long Objects)? Difference { get; set; }
+
+        /// <summary>Whether the peer was asked for its recent slots since the last comparison with it began.</summary>
+        public bool HasHadGap { get; set; }
 
         public bool IsSettling(TimeSpan now) => IsReachable == true && !HasSettled && now <= SettledBy;
 

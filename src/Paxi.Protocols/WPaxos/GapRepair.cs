@@ -170,6 +170,7 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
         var age = (int)Math.Min((now - gap.Since + Margin + timeout).TotalMilliseconds, int.MaxValue);
         (peer.Open, peer.Asked) = (null, new Request(++Requests, gap, now, timeout));
         context.Links.Send(peer.Id, new RecentRequest(context.Self, Requests, gap.Owners, age));
+        comparisons.OnGap(peer.Id);
     }
 
     private Peer? Find(ReplicaId id) => Array.Find(_peers, peer => peer.Id == id);

@@ -30,12 +30,30 @@ public sealed class ComparisonScheduleTests() : RoleSpec(WPaxosRoles.Peers, prot
         Assert.Single(Told<CompareTables>());
     }
 
+    /// <summary>The request for recent slots may cover too short a period, as when the clock has stood still.</summary>
+    [Fact]
+    public void A_large_table_is_compared_within_30_seconds_of_a_loss_and_only_once()
+    {
+        Exchange(2_000_000, 1);
+        Tell(new TablesCompared(Assert.Single(Told<CompareTables>()).Peer, IsComplete: true));
+        Tell(new AnnouncementsChecked(new Announced(Second, 1, 1, 1), false, IsNewStart: false, IsRepeated: false));
+        Exchange(2_000_000, 1);
+        Receive(new RecentSlots(Second, Sent<RecentRequest>(Second)[^1].Number, IsComplete: true, []));
+        Exchange(2_000_000, 29);
+        Tell(new TablesCompared(Assert.Single(Told<CompareTables>()).Peer, IsComplete: true));
+        Exchange(2_000_000, 60);
+        Assert.Empty(Told<CompareTables>());
+    }
+
     private void Exchange(long objects, int seconds)
     {
         for (var step = 1UL; step <= 20UL * (ulong)seconds; step++)
         {
             Tell(new TableKnown(objects, 2 * step, HasCaughtUp: true, Dropped: 0, HasSettled: true));
             Receive(new PeerHeartbeat(Second, objects, (2 * step) + 1));
+
+            // An unreachable peer would cause a gap at every tick.
+            Receive(new PeerHeartbeat(Third, objects, 2 * step));
             Advance(50);
         }
     }
