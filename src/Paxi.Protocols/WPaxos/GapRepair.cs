@@ -131,7 +131,7 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
     /// </summary>
     private bool IsMessageRecent(Peer peer, TimeSpan now)
     {
-        if (now - peer.HeardAt > options.ElectionTimeout)
+        if (peer.HeardAt is { } last && now - context.Saturation.TimeoutStart(last, peer.Id) > options.ElectionTimeout)
         {
             peer.BacklogUntil = now + Margin;
         }
