@@ -173,7 +173,10 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         _connectedBy ??= now + (ConnectTimeouts * options.ElectionTimeout);
         _isConnected = now >= _connectedBy || Array.TrueForAll(_peers, static peer => peer.Table is not null);
         HasCompared |= AreComparisonsEnough();
-        if (_running is { Peer: { IsReachable: false } lost })
+
+        // Catching up waits for the first comparisons. A later one is left to the learner's timeout, because its own
+        // load can make the peer late, and it would begin again without end.
+        if (_running is { Peer: { IsReachable: false, IsCompared: false } lost })
         {
             (_running, lost.IsWanted) = (null, true);
         }

@@ -45,6 +45,26 @@ public sealed class ComparisonScheduleTests() : RoleSpec(WPaxosRoles.Peers, prot
         Assert.Empty(Told<CompareTables>());
     }
 
+    /// <summary>A large comparison makes heartbeats late, so one that began again each time would never end.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_late_heartbeat_restarts_only_the_first_comparison_with_a_peer(bool isFirst)
+    {
+        Exchange(10, 1);
+        Assert.Single(Told<CompareTables>());
+        if (!isFirst)
+        {
+            Tell(new TablesCompared(Second, IsComplete: true));
+            Exchange(10, 30);
+            Assert.Single(Told<CompareTables>());
+        }
+
+        Advance(400);
+        Exchange(10, 1);
+        Assert.Equal(isFirst, Told<CompareTables>().Count > 0);
+    }
+
     private void Exchange(long objects, int seconds)
     {
         for (var step = 1UL; step <= 20UL * (ulong)seconds; step++)
