@@ -107,6 +107,18 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
     public void SetReachable(ReplicaId id, bool isReachable) => Find(id).IsReachable = isReachable;
 
+    /// <summary>
+    /// Abandons a comparison with that peer. A late heartbeat is not enough, because a large comparison causes those
+    /// itself, and would begin again without end.
+    /// </summary>
+    public void OnSuspected(ReplicaId id)
+    {
+        if (_running?.Peer is { } peer && peer.Id == id)
+        {
+            (_running, peer.IsWanted) = (null, true);
+        }
+    }
+
     public void SetCaughtUp(AnnouncementsChecked result, TimeSpan now)
     {
         var peer = Find(result.Announced.From);
@@ -173,14 +185,6 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         _connectedBy ??= now + (ConnectTimeouts * options.ElectionTimeout);
         _isConnected = now >= _connectedBy || Array.TrueForAll(_peers, static peer => peer.Table is not null);
         HasCompared |= AreComparisonsEnough();
-
-        // Catching up waits for the first comparisons. A later one is left to the learner's timeout, because its own
-        // load can make the peer late, and it would begin again without end.
-        if (_running is { Peer: { IsReachable: false, IsCompared: false } lost })
-        {
-            (_running, lost.IsWanted) = (null, true);
-        }
-
         if (_running is null && _peers.Where(peer => peer is { IsWanted: true, IsReachable: true }
             && peer.NotBefore <= now).MinBy(static peer => peer.NotBefore) is { } next)
         {

@@ -381,6 +381,10 @@ internal sealed class PeersActor : RoleActor
         {
             peer.IsSuspected = isSuspected;
             ReportSuspicion(peer);
+            if (isSuspected)
+            {
+                _comparisons.OnSuspected(peer.Id);
+            }
         }
     }
 

@@ -47,22 +47,15 @@ public sealed class ComparisonScheduleTests() : RoleSpec(WPaxosRoles.Peers, prot
 
     /// <summary>A large comparison makes heartbeats late, so one that began again each time would never end.</summary>
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_late_heartbeat_restarts_only_the_first_comparison_with_a_peer(bool isFirst)
+    [InlineData(400, false)]
+    [InlineData(700, true)]
+    public void A_comparison_begins_again_if_the_peer_was_suspected_and_not_if_it_was_late(int silence, bool restarts)
     {
         Exchange(10, 1);
         Assert.Single(Told<CompareTables>());
-        if (!isFirst)
-        {
-            Tell(new TablesCompared(Second, IsComplete: true));
-            Exchange(10, 30);
-            Assert.Single(Told<CompareTables>());
-        }
-
-        Advance(400);
+        Advance(silence);
         Exchange(10, 1);
-        Assert.Equal(isFirst, Told<CompareTables>().Count > 0);
+        Assert.Equal(restarts, Told<CompareTables>().Count > 0);
     }
 
     private void Exchange(long objects, int seconds)
