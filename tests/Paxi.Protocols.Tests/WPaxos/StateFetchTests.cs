@@ -72,6 +72,27 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
         Assert.Equal(new ObjectKey("x"), Sent<TableRequest>(Second)[^1].After);
     }
 
+    /// <summary>A complete comparison makes the replica ready, and lets it serve watches.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_comparison_is_complete_only_if_every_state_has_arrived(bool arrives)
+    {
+        Tell(new CompareTables(Second));
+        var digests = new ulong[WPaxosWire.Buckets];
+        digests[7] = 1;
+        Receive(new TableDigests(Second, digests));
+        Receive(new TableEntries(Second, 7, IsLast: true, [At("x", 1), At("y", 1)]));
+        Give(Second, "y", 1);
+        if (arrives)
+        {
+            Give(Second, "x", 1);
+        }
+
+        Advance(30_000);
+        Assert.Equal(arrives, Assert.Single(Told<TablesCompared>()).IsComplete);
+    }
+
     /// <summary>A request has 64 objects. One of which nobody sends the state keeps no other one waiting.</summary>
     [Fact]
     public void An_object_without_an_answer_does_not_hold_up_the_others()

@@ -143,6 +143,7 @@ internal sealed class TableComparer(
             && (table.Executed(place.Object) >= place.Slot || !fetch.Wants(place.Object)))
         {
             comparison.Missing.Dequeue();
+            comparison.HasDroppedAny |= table.Executed(place.Object) < place.Slot;
         }
 
         while (comparison.Asked.Count < MaxBucketsInFlight && comparison.Missing.Count < MaxMissing
@@ -154,7 +155,7 @@ internal sealed class TableComparer(
 
         if (comparison.Pages.Count + comparison.Asked.Count + comparison.Missing.Count == 0)
         {
-            End(comparison, isComplete: true);
+            End(comparison, isComplete: !comparison.HasDroppedAny);
         }
     }
 
@@ -176,6 +177,9 @@ internal sealed class TableComparer(
 
         /// <summary>The places in which the peer is ahead, until their states have arrived.</summary>
         public Queue<Place> Missing { get; } = new();
+
+        /// <summary>Whether a fetch was given up, for example because its source was lost.</summary>
+        public bool HasDroppedAny { get; set; }
 
         /// <summary>The time of the last request or answer.</summary>
         public TimeSpan AskedAt { get; set; }

@@ -121,5 +121,5 @@ internal sealed record TableKnown(
 internal sealed record CompareTables(ReplicaId Peer) : INoSerializationVerificationNeeded;
 
 /// <summary>Learner → peers: the comparison has ended.</summary>
-/// <param name="IsComplete">False if the peer has stopped answering.</param>
+/// <param name="IsComplete">False if the peer has stopped answering, or a state has not arrived.</param>
 internal sealed record TablesCompared(ReplicaId Peer, bool IsComplete) : INoSerializationVerificationNeeded;
