@@ -111,10 +111,12 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// Abandons a comparison with that peer. A late heartbeat is not enough, because a large comparison causes those
     /// itself, and would begin again without end.
     /// </summary>
-    public void OnSuspected(ReplicaId id)
+    public void OnSuspected(ReplicaId id, TimeSpan now)
     {
-        if (_running?.Peer is { } peer && peer.Id == id)
+        if (_running is var (peer, since, _) && peer.Id == id)
         {
+            // Catching up waits for the first comparison with a peer, so only later ones pause.
+            peer.NotBefore = peer.IsCompared ? now + (now - since) : peer.NotBefore;
             (_running, peer.IsWanted) = (null, true);
         }
     }

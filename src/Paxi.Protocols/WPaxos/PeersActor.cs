@@ -383,7 +383,7 @@ internal sealed class PeersActor : RoleActor
             ReportSuspicion(peer);
             if (isSuspected)
             {
-                _comparisons.OnSuspected(peer.Id);
+                _comparisons.OnSuspected(peer.Id, Now);
             }
         }
     }

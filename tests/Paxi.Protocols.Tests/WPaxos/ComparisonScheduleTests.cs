@@ -58,6 +58,20 @@ public sealed class ComparisonScheduleTests() : RoleSpec(WPaxosRoles.Peers, prot
         Assert.Equal(restarts, Told<CompareTables>().Count > 0);
     }
 
+    [Fact]
+    public void An_abandoned_background_comparison_waits_as_long_as_it_has_run()
+    {
+        Exchange(10, 1);
+        Tell(new TablesCompared(Assert.Single(Told<CompareTables>()).Peer, IsComplete: true));
+        Exchange(10, 34);
+        Assert.Single(Told<CompareTables>());
+        Advance(700);
+        Exchange(10, 4);
+        Assert.Empty(Told<CompareTables>());
+        Exchange(10, 3);
+        Assert.Single(Told<CompareTables>());
+    }
+
     private void Exchange(long objects, int seconds)
     {
         for (var step = 1UL; step <= 20UL * (ulong)seconds; step++)

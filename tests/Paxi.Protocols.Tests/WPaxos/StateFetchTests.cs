@@ -76,14 +76,18 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_comparison_is_complete_only_if_every_state_has_arrived(bool arrives)
+    public void A_comparison_that_gave_up_a_fetch_is_repeated_once_and_complete_only_with_the_state(bool arrives)
     {
         Tell(new CompareTables(Second));
-        var digests = new ulong[WPaxosWire.Buckets];
-        digests[7] = 1;
-        Receive(new TableDigests(Second, digests));
-        Receive(new TableEntries(Second, 7, IsLast: true, [At("x", 1), At("y", 1)]));
-        Give(Second, "y", 1);
+        ListX();
+        Sent<TableRequest>(Second);
+        for (var step = 0; step < 300 && Sent<TableRequest>(Second).Count == 0; step++)
+        {
+            Advance(100);
+        }
+
+        Assert.Empty(Told<TablesCompared>());
+        ListX();
         if (arrives)
         {
             Give(Second, "x", 1);
@@ -91,6 +95,14 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
 
         Advance(30_000);
         Assert.Equal(arrives, Assert.Single(Told<TablesCompared>()).IsComplete);
+
+        void ListX()
+        {
+            var digests = new ulong[WPaxosWire.Buckets];
+            digests[7] = 1;
+            Receive(new TableDigests(Second, digests));
+            Receive(new TableEntries(Second, 7, IsLast: true, [At("x", 1)]));
+        }
     }
 
     /// <summary>A request has 64 objects. One of which nobody sends the state keeps no other one waiting.</summary>

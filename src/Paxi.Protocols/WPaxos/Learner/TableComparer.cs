@@ -34,9 +34,9 @@ internal sealed class TableComparer(
 
     private TimeSpan Now => clock.MonotonicClock;
 
-    public void Start(ReplicaId peer)
+    public void Start(ReplicaId peer, bool isSecondPass = false)
     {
-        _comparison = new Comparison(peer);
+        _comparison = new Comparison(peer) { IsSecondPass = isSecondPass };
         _comparison.Pages.Enqueue((AllDigests, default));
         Continue();
     }
@@ -153,7 +153,17 @@ internal sealed class TableComparer(
             context.Links.Send(comparison.Peer, new TableRequest(context.Self, page.Bucket, page.After));
         }
 
-        if (comparison.Pages.Count + comparison.Asked.Count + comparison.Missing.Count == 0)
+        if (comparison.Pages.Count + comparison.Asked.Count + comparison.Missing.Count > 0)
+        {
+            return;
+        }
+
+        if (comparison is { HasDroppedAny: true, IsSecondPass: false })
+        {
+            // The objects may have been queued for a replica that was then lost, although this peer has them too.
+            Start(comparison.Peer, isSecondPass: true);
+        }
+        else
         {
             End(comparison, isComplete: !comparison.HasDroppedAny);
         }
@@ -180,6 +190,8 @@ internal sealed class TableComparer(
 
         /// <summary>Whether a fetch was given up, for example because its source was lost.</summary>
         public bool HasDroppedAny { get; set; }
+
+        public bool IsSecondPass { get; init; }
 
         /// <summary>The time of the last request or answer.</summary>
         public TimeSpan AskedAt { get; set; }
