@@ -118,6 +118,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
             // Catching up waits for the first comparison with a peer, so only later ones pause.
             peer.NotBefore = peer.IsCompared ? now + (now - since) : peer.NotBefore;
             (_running, peer.IsWanted) = (null, true);
+            context.Role(WPaxosRoles.Learner).Tell(AbandonComparison.Instance, ActorRefs.NoSender);
         }
     }
 

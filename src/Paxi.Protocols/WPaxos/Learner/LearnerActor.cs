@@ -222,6 +222,9 @@ internal sealed class LearnerActor : RoleActor
             case CheckpointRequest request:
                 _checkpointer.OnRequest(request, sender);
                 break;
+            case AbandonComparison:
+                _comparer.Abandon();
+                break;
             case CompareTables compare:
                 _catchUp.Compare(compare.Peer);
                 break;

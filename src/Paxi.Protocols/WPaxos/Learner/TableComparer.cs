@@ -41,6 +41,8 @@ internal sealed class TableComparer(
         Continue();
     }
 
+    public void Abandon() => _comparison = null;
+
     /// <summary>Repeats the requests that were not answered in time, or abandons the comparison.</summary>
     public void CheckTimeout()
     {

@@ -120,6 +120,12 @@ internal sealed record TableKnown(
 /// </summary>
 internal sealed record CompareTables(ReplicaId Peer) : INoSerializationVerificationNeeded;
 
+/// <summary>Peers → learner: end the running comparison without an answer, because its peer is suspected.</summary>
+internal sealed record AbandonComparison : INoSerializationVerificationNeeded
+{
+    public static readonly AbandonComparison Instance = new();
+}
+
 /// <summary>Learner → peers: the comparison has ended.</summary>
 /// <param name="IsComplete">False if the peer has stopped answering, or a state has not arrived.</param>
 internal sealed record TablesCompared(ReplicaId Peer, bool IsComplete) : INoSerializationVerificationNeeded;
