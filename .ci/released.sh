@@ -1,10 +1,10 @@
 # Checks against the previous release, which is built from this repository's history, and the data of all releases.
 # start_release_build and the checks use the functions of .ci/run and .ci/live.sh.
 
-previous_release=da70e9b6
+previous_release=1f541300
 previous_program=
 release_cache=${XDG_CACHE_HOME:-$HOME/.cache}/paxi/released/$previous_release
-program_in_release=src/Paxi.Node/bin/Release/net10.0/paxi.dll
+program_in_release=src/Paxi.Node/bin/Release/net11.0/paxi.dll
 
 build_release() { # build_release FOLDER COMMIT: builds paxi there, unless it is built, and sets $released to it
   local folder=$1 commit=$2 log=$1.log

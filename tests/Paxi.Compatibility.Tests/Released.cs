@@ -10,7 +10,7 @@ namespace Paxi.Compatibility.Tests;
 internal static class Released
 {
     /// <summary>The release whose programs must keep working.</summary>
-    public const string Previous = "da70e9b6";
+    public const string Previous = "1f541300";
 
     /// <summary>Whether this test run writes the folder of <see cref="Previous"/> from the present sources.</summary>
     public static bool IsRecording => Environment.GetEnvironmentVariable("PAXI_RELEASED") == "write";

@@ -72,6 +72,8 @@ public sealed class RestTests
         "GET /v1/kv/c | If-None-Match: *", "GET /v1/kv/c | If-Match: \"999\"", "GET /v1/list/?values=false",
         "DELETE /v1/list/c", "POST /v1/lock/named?id=0123456789abcdef&ttl=5m",
         "POST /v1/lock/named?ttl=5m&id=0123456789abcdef",
+        "POST /v1/add/n", "POST /v1/add/n?amount=-5", "POST /v1/add/a?amount=x", "PUT /v1/kv/t text", "POST /v1/add/t",
+        """POST /v1/txn {"then":[{"op":"add","key":"n","amount":2}]}""", "GET /v1/list/?descending=true",
     ];
 
     private readonly Dictionary<string, string> _lastHeaders = [];
@@ -87,8 +89,7 @@ public sealed class RestTests
         "rest-wpaxos.txt", "algorithm = wpaxos, placement = [{ prefix = a, zones = [1], fz = 0 }]", PlacementRequests);
 
     [Fact]
-    public Task Routes_of_the_HTTP_API_remain() => CheckAsync(
-        "http-api.txt", "algorithm = paxos", [.. ApiRequests.Select(static request => $"{request} | Paxi-Api: 1")]);
+    public Task Routes_of_the_HTTP_API_remain() => CheckAsync("http-api.txt", "algorithm = paxos", ApiRequests);
 
     private async Task CheckAsync(string file, string settings, string[] requests)
     {

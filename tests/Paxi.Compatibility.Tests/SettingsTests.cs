@@ -23,12 +23,13 @@ public sealed class SettingsTests
         .. OneOf("epochs.changes", "off", "local", "on"),
         .. OneOf("steal.policy", "null", "immediate", "consecutive", "majority", "share", "ema"),
         .. OneOf("admin", "on", "off", "true", "false", "yes", "no"),
-        .. OneOf("initial-voters", "seed-nodes", "[\"1.1\", \"2.1\", \"3.1\"]"),
+        .. OneOf("initial-voters", "seed-nodes", "[\"1.1\"]", "[\"1.1\", \"2.1\", \"3.1\"]"),
         .. OneOf("original-is-gone", "on", "off"),
         .. OneOf("store.quota", "auto", "512m", "20g", "1.5 GB"),
         .. OneOf("client.cluster-id", "first-seen", "any", "0be41c77d09a3f52"),
         .. OneOf("leader.preferred-zones", "none", "1", "\"2, 1\"", "[2, 1]"),
         "algorithm = wpaxos, placement = [{ prefix = \"ca/\", zones = [1], fz = 0 }]",
+        "algorithm = wpaxos, grid.fz = auto",
         "algorithm = wpaxos, steal.homes { \"ca/\" = 1 }",
         "id = \"1.1\"",
         "join-with = [\"2.1\", \"3.1\"]",
@@ -44,6 +45,7 @@ public sealed class SettingsTests
         "access.users.app { password-file = \"FOLDER/token\", may = [read] }",
         $"access.users.app {{ token = [\"{Token}\", \"{Token}0\"], may = [read] }}",
         $"access.users.app {{ token-sha256 = [\"{Token}{Token}\", \"{Token}{new string('0', 32)}\"], may = [read] }}",
+        "access.anonymous = [read, write]",
         "access.rules-file = \"FOLDER/access.hocon\"",
     ];
 
