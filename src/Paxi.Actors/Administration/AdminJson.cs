@@ -9,9 +9,9 @@ namespace Paxi.Actors.Administration;
 internal static class AdminJson
 {
     /// <summary>
-    /// The <c>paxi</c> command of the previous release (da70e9b6) refuses a higher <see cref="Epoch.Level"/>.
+    /// The <c>paxi</c> command of the previous release (1f541300) refuses a higher <see cref="Epoch.Level"/>.
     /// </summary>
-    private const int MaxSentLevel = 6;
+    private const int MaxSentLevel = 7;
 
     private static readonly JsonSerializerOptions s_options = new()
     {

@@ -13,7 +13,7 @@ namespace Paxi.Actors.Epochs;
 public sealed record Epoch
 {
     /// <summary>The highest <see cref="Level"/> that this release supports.</summary>
-    internal const int HighestLevel = 7;
+    internal const int HighestLevel = 8;
 
     /// <summary>The <see cref="Level"/> from which a placement may have <c>fz = auto</c>.</summary>
     internal const int AutomaticLevel = 7;
