@@ -19,10 +19,10 @@ namespace Paxi.Actors.Links;
 /// <item>Its journal is not an old copy, and its log has not diverged (<see cref="StampExchange"/>).</item>
 /// </list>
 /// </summary>
-/// <param name="locator">Null in the simulator, as are the next two parameters.</param>
+/// <param name="locator">Null in the simulator, as is the next parameter.</param>
 internal sealed class EnvelopeFilter(
     LocalReplica local, PeerLinks peers, LinkCounters counters, EnvelopeSender outgoing, StampExchange stamps,
-    PeerLocator? locator, ReleaseCheck? releases, UnrelatedClusters? unrelated, ActorSystem system, ILoggingAdapter log)
+    PeerLocator? locator, UnrelatedClusters? unrelated, ActorSystem system, ILoggingAdapter log)
 {
     public bool Accepts(Envelope envelope, IActorRef sender)
     {
@@ -50,7 +50,8 @@ internal sealed class EnvelopeFilter(
             return false;
         }
 
-        if (releases is not null && !link.Release.IsAccepted)
+        // The stamps of the simulator have no release.
+        if (locator is not null && !link.Release.IsAccepted)
         {
             counters.Missed += envelope.Messages.Count;
             return false;
@@ -97,9 +98,10 @@ internal sealed class EnvelopeFilter(
         var link = peers.Find(envelope.From);
         if (sender is null)
         {
-            if (link is not null)
+            // Nearly all envelopes of an accepted peer are unnamed, and must not cost a reading of the clock.
+            if (link is { Release.IsAccepted: false } && link.Release.OnUnnamedEnvelope(local.Now))
             {
-                releases?.OnUnnamedEnvelope(link);
+                LogOlderRelease(link.Peer, locator);
             }
 
             return envelope.Stamp.IsEmpty;
@@ -120,9 +122,9 @@ internal sealed class EnvelopeFilter(
             link = peers.Find(envelope.From);
         }
 
-        if (passes && link is not null && stamp is not null)
+        if (passes && stamp is not null && link?.Release.OnStamp(stamp, local.Cluster) is true)
         {
-            releases?.OnStamp(link, stamp, sender);
+            LogOlderRelease(link.Peer, locator);
         }
 
         // A replica without a cluster asks for the epoch at once, because a request to create one may be imminent.
@@ -133,6 +135,11 @@ internal sealed class EnvelopeFilter(
 
         return passes;
     }
+
+    private void LogOlderRelease(ReplicaId peer, PeerLocator locator) => log.Error(
+        "Ignoring replica {0} at {1}, because its release is older than {2}, the oldest supported one. Either upgrade "
+        + "every replica to {2} first, or stop all replicas and start them with this release. See upgrading.md.",
+        peer, locator.Find(peer)?.ToString() ?? "an unknown address", PeerRelease.OldestName);
 
     /// <summary>
     /// Whether this replica has no cluster, and the sender's cluster has all of its configured voters at the same

@@ -52,7 +52,9 @@ internal sealed class PeerLocator
         Addresses.SetEpoch(stored, timeout, Now);
     }
 
-    public bool HasAddress(ReplicaId id) => _transport.Find(id) is not null;
+    public Address? Find(ReplicaId id) => _transport.Find(id);
+
+    public bool HasAddress(ReplicaId id) => Find(id) is not null;
 
     /// <summary>Each second process with a peer's ID, as <c>ID=ADDRESS</c>.</summary>
     public string[] Duplicates() => [.. Addresses.Duplicates(Now).Select(static one => $"{one.Id}={one.Address}")];

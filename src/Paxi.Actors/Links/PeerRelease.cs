@@ -2,29 +2,25 @@ using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Links;
 
-// How a replica recognizes a peer that is older than the previous release (da70e9b6), the oldest supported one. A stamp
-// is the header that some envelopes have (EnvelopeStamp.cs).
+// How a replica recognizes a peer that is older than the previous release, the oldest supported one. A stamp is the
+// header that some envelopes have (EnvelopeStamp.cs).
 //
 //   The peer                                                     Its messages
 //   has not yet sent a stamp that names its sender               are dropped
 //   keeps sending envelopes, but no such stamp                   are refused
-//   has its release in the stamp                                 pass
-//   has a stamp without a release, as da70e9b6 does              pass, and it is asked for its ClusterInfo
-//     and its answer has the list of ID claims                   pass
-//     and its answer lacks that list                             are refused
+//   has no supported release in its last stamp                   are refused
+//   has a supported release in its last stamp                    pass
 //
 // The first rule delays no supported peer, because it stamps every envelope to a replica that has just started.
-//
-// The messages of an older peer can pass until its answer arrives, and that is safe. Every release that names the
-// sender of a stamp also keeps to epochs, cluster IDs and the checks of stamps, and has the same rules for voting. It
-// may only ignore a request, which looks like a lost message. A feature level needs the agreement of the voters, which
-// such a peer gives only if it has that level.
 
 /// <summary>What a replica knows about the release of one peer. Only the links call it.</summary>
 internal sealed class PeerRelease
 {
-    /// <summary>The least time between two requests for the ClusterInfo of a peer that does not answer.</summary>
-    public static readonly TimeSpan QuestionInterval = TimeSpan.FromSeconds(1);
+    /// <summary>The <see cref="EnvelopeStamp.Release"/> of the previous release.</summary>
+    public const int Oldest = 9;
+
+    /// <summary>The commit of the previous release, for messages.</summary>
+    public const string OldestName = "1f541300";
 
     /// <summary>A supported peer may send many unstamped envelopes before it notices a restart.</summary>
     public static readonly TimeSpan StampTimeout = TimeSpan.FromSeconds(5);
@@ -35,23 +31,16 @@ internal sealed class PeerRelease
     private State _state = State.AwaitsStamp;
     private TimeSpan? _stampDeadline;
     private int _lateEnvelopes;
-    private TimeSpan _nextQuestion = TimeSpan.MinValue;
 
     private enum State
     {
         AwaitsStamp,
-        AwaitsAnswer,
         Supported,
         Unsupported,
     }
 
-    /// <summary>
-    /// The nonce of the peer's run (one start of it). A peer changes its release only by starting another run.
-    /// </summary>
-    public ulong? Run { get; private set; }
-
     /// <summary>Whether the peer's messages may be delivered.</summary>
-    public bool IsAccepted => _state is State.AwaitsAnswer or State.Supported;
+    public bool IsAccepted => _state == State.Supported;
 
     public bool IsRefused => _state == State.Unsupported;
 
@@ -76,35 +65,18 @@ internal sealed class PeerRelease
     }
 
     /// <summary>Records a stamp that names its sender.</summary>
-    /// <returns>True if the peer must be asked now.</returns>
-    public bool OnStamp(EnvelopeStamp stamp, TimeSpan now)
-    {
-        var run = stamp.Lineage.Position.Nonce;
-        if (run != Run)
-        {
-            Run = run;
-            _state = stamp.Release is null ? State.AwaitsAnswer : State.Supported;
-        }
-
-        if (_state != State.AwaitsAnswer || now < _nextQuestion)
-        {
-            return false;
-        }
-
-        _nextQuestion = now + QuestionInterval;
-        return true;
-    }
-
-    /// <param name="run">The <see cref="Run"/> at the time of the question.</param>
+    /// <param name="cluster">The cluster ID of this replica; 0 if it has none.</param>
     /// <returns>True if the peer is refused from now on.</returns>
-    public bool OnAnswer(ulong run, bool isSupported)
+    public bool OnStamp(EnvelopeStamp stamp, ulong cluster)
     {
-        if (run != Run || _state != State.AwaitsAnswer)
+        // A replica of another cluster may have the same ID as the peer.
+        if (stamp.Cluster != 0 && cluster != 0 && stamp.Cluster != cluster)
         {
             return false;
         }
 
-        _state = isSupported ? State.Supported : State.Unsupported;
-        return IsRefused;
+        var wasRefused = IsRefused;
+        _state = stamp.Release >= Oldest ? State.Supported : State.Unsupported;
+        return IsRefused && !wasRefused;
     }
 }

@@ -67,7 +67,7 @@ internal sealed record EnvelopeStamp(
     /// The <see cref="Release"/> of this build. Each release raises it by one. It is not taken from the version, which
     /// a build may set to anything.
     /// </summary>
-    public const int OwnRelease = 9;
+    public const int OwnRelease = 10;
 
     private const int MinHashBytes = 12;
 
@@ -86,7 +86,7 @@ internal sealed record EnvelopeStamp(
     /// <summary>Whether the sender owns no key, for health checks.</summary>
     public bool OwnsNoKeys { get; init; }
 
-    /// <summary>The serial number of the sender's release. The previous release (da70e9b6) lacks this field.</summary>
+    /// <summary>The serial number of the sender's release. Null in the simulator and from an older peer.</summary>
     public int? Release { get; init; }
 
     /// <summary>

@@ -69,7 +69,7 @@ internal sealed partial record ClusterInfo(
 
     /// <summary>
     /// The nodes that have recently sent an <see cref="IdClaim"/> for <see cref="From"/>. Null on disk and before the
-    /// replica starts. The links recognize the previous release (da70e9b6) by this list, because no older one sends it.
+    /// replica starts.
     /// </summary>
     public ImmutableArray<Address>? IdClaims { get; init; }
 

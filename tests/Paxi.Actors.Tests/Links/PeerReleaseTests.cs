@@ -10,11 +10,10 @@ public sealed class PeerReleaseTests
 
     private (bool IsAccepted, bool IsRefused) State => (_peer.IsAccepted, _peer.IsRefused);
 
-    /// <summary>da70e9b6 reads the same bytes up to the flag before the release, and ignores the rest.</summary>
     [Theory]
     [InlineData(false, "000000" + "00" + "09")]
     [InlineData(true, "000000" + "01" + "09")]
-    public void The_release_follows_the_fields_that_the_previous_release_reads(bool ownsNoKeys, string tail)
+    public void The_release_is_the_last_field_of_a_stamp(bool ownsNoKeys, string tail)
     {
         var bytes = (Stamp(1, release: 9) with { OwnsNoKeys = ownsNoKeys }).ToBytes();
 
@@ -24,49 +23,27 @@ public sealed class PeerReleaseTests
         Assert.Equal((null, ownsNoKeys), (previous.Release, previous.OwnsNoKeys));
     }
 
-    [Fact]
-    public void A_peer_that_names_its_release_is_not_asked()
-    {
-        Assert.False(_peer.OnStamp(Stamp(1, EnvelopeStamp.OwnRelease), TimeSpan.Zero));
-        Assert.Equal((true, false), State);
-    }
-
-    [Fact]
-    public void A_silent_peer_stays_accepted_and_is_asked_at_intervals_until_it_answers()
-    {
-        Assert.True(_peer.OnStamp(Stamp(1), TimeSpan.Zero));
-        Assert.False(_peer.OnStamp(Stamp(1), PeerRelease.QuestionInterval / 2));
-        Assert.True(_peer.OnStamp(Stamp(1), TimeSpan.FromHours(1)));
-        Assert.Equal((true, false), State);
-
-        Assert.False(_peer.OnAnswer(1, isSupported: true));
-        Assert.False(_peer.OnStamp(Stamp(1), TimeSpan.FromHours(2)));
-        Assert.Equal((true, false), State);
-    }
-
     [Theory]
-    [InlineData(null)]
-    [InlineData(EnvelopeStamp.OwnRelease)]
-    public void An_older_peer_is_refused_once_and_until_it_restarts(int? nextRelease)
+    [InlineData(null, PeerRelease.Oldest)]
+    [InlineData(PeerRelease.Oldest - 1, EnvelopeStamp.OwnRelease)]
+    public void An_older_peer_is_refused_once_and_whenever_it_is_rolled_back(int? older, int supported)
     {
-        _peer.OnStamp(Stamp(1), TimeSpan.Zero);
-        Assert.True(_peer.OnAnswer(1, isSupported: false));
-        Assert.False(_peer.OnAnswer(1, isSupported: false));
-        Assert.False(_peer.OnStamp(Stamp(1), TimeSpan.FromHours(1)));
+        Assert.True(_peer.OnStamp(Stamp(1, older), cluster: 0));
+        Assert.False(_peer.OnStamp(Stamp(1, older), cluster: 0));
         Assert.Equal((false, true), State);
 
-        Assert.Equal(nextRelease is null, _peer.OnStamp(Stamp(2, nextRelease), TimeSpan.FromHours(2)));
-        Assert.False(_peer.OnAnswer(1, isSupported: false));
+        Assert.False(_peer.OnStamp(Stamp(2, supported), cluster: 0));
         Assert.Equal((true, false), State);
+
+        Assert.True(_peer.OnStamp(Stamp(3, older), cluster: 0));
+        Assert.Equal((false, true), State);
     }
 
     [Fact]
-    public void A_peer_that_is_rolled_back_is_asked_again()
+    public void The_stamp_of_another_cluster_says_nothing_about_the_peer()
     {
-        _peer.OnStamp(Stamp(1, EnvelopeStamp.OwnRelease), TimeSpan.Zero);
-
-        Assert.True(_peer.OnStamp(Stamp(2), TimeSpan.Zero));
-        Assert.True(_peer.OnAnswer(2, isSupported: false));
+        Assert.False(_peer.OnStamp(Stamp(1) with { Cluster = 8 }, cluster: 7));
+        Assert.Equal((false, false), State);
     }
 
     [Fact]
@@ -79,7 +56,7 @@ public sealed class PeerReleaseTests
         Assert.Equal(1, CountRefusals(1000, PeerRelease.StampTimeout));
         Assert.Equal((false, true), State);
 
-        _peer.OnStamp(Stamp(1), TimeSpan.FromHours(1));
+        _peer.OnStamp(Stamp(1, PeerRelease.Oldest), cluster: 0);
         Assert.Equal(0, CountRefusals(1000, TimeSpan.FromHours(2)));
         Assert.Equal((true, false), State);
     }

@@ -5,7 +5,7 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary>The levels have a character for each replica, where "-" stands for one that reports none.</summary>
-/// <remarks>"n" and "y" stand for level 7 without and with the write limits of the store.</remarks>
+/// <remarks>"n" and "y" stand for level 8 without and with the write limits of the store.</remarks>
 public sealed class UpgradeVerbTests : CommandLineSpec
 {
     private const string Silent = "no answer";
@@ -18,11 +18,11 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     [InlineData("000", true)]
     [InlineData("00-", false)]
     [InlineData("555", true)]
-    [InlineData("666", true)]
-    [InlineData("777", false)]
+    [InlineData("777", true)]
+    [InlineData("888", false)]
     [InlineData("---", false)]
     [InlineData("nnn", true)]
-    [InlineData("nn7", false)]
+    [InlineData("nn8", false)]
     [InlineData("yyy", false)]
     public async Task The_status_suggests_it_when_every_voter_is_upgraded(string levels, bool suggests)
     {
@@ -46,14 +46,14 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("upgrade finish", "paxos", "777", 0)]
-    [InlineData("upgrade finish", "wpaxos", "777", 0)]
+    [InlineData("upgrade finish", "paxos", "888", 0)]
+    [InlineData("upgrade finish", "wpaxos", "888", 0)]
     [InlineData("upgrade finish", "wpaxos", "---", 1)]
     [InlineData("upgrade", "wpaxos", "000", 1)]
-    [InlineData("upgrade", "wpaxos", "7nn", 1)]
+    [InlineData("upgrade", "wpaxos", "8nn", 1)]
     [InlineData("upgrade", "kpaxos", "nnn", 1)]
     [InlineData("upgrade finish", "wpaxos", "yyy", 0)]
-    [InlineData("upgrade", "paxos", "777", 0)]
+    [InlineData("upgrade", "paxos", "888", 0)]
     [InlineData("upgrade", "paxos", "000", 1)]
     [InlineData("upgrade finish", "epaxos", "---", 0)]
     [InlineData("upgrade start", "wpaxos", "000", 2)]
@@ -66,9 +66,9 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("upgrade", "paxos", "777")]
+    [InlineData("upgrade", "paxos", "888")]
     [InlineData("upgrade", "wpaxos", "yyy")]
-    [InlineData("upgrade finish", "paxos", "777")]
+    [InlineData("upgrade finish", "paxos", "888")]
     [InlineData("upgrade finish", "wpaxos", "yyy")]
     [InlineData("upgrade finish", "wpaxos", "000")]
     public async Task It_names_the_voters_that_may_run_another_release(string command, string algorithm, string levels)
@@ -91,12 +91,12 @@ public sealed class UpgradeVerbTests : CommandLineSpec
 
     /// <summary>The numbers are relative to the release of the command.</summary>
     [Theory]
-    [InlineData("upgrade", "paxos", "777", 0, 1, 0)]
+    [InlineData("upgrade", "paxos", "888", 0, 1, 0)]
     [InlineData("upgrade", "wpaxos", "yyy", 0, 1, 0)]
     [InlineData("upgrade", "wpaxos", "555", 0, 1, 1)]
     [InlineData("upgrade finish", "wpaxos", "555", 0, 1, 0)]
     [InlineData("upgrade", "wpaxos", "yyy", 1, 1, 1)]
-    [InlineData("upgrade", "paxos", "777", -1, 1, 1)]
+    [InlineData("upgrade", "paxos", "888", -1, 1, 1)]
     public async Task It_accepts_a_later_patch_release_on_every_voter(
         string command, string algorithm, string levels, int minor, int patch, int status)
     {
@@ -133,7 +133,7 @@ public sealed class UpgradeVerbTests : CommandLineSpec
 
         var screen = (await RunAsync("status")).Out;
         Assert.Contains($"\n{line}\n", screen, StringComparison.Ordinal);
-        Assert.Equal(last is null, screen.Contains("unknown release is older than da70e9b6", StringComparison.Ordinal));
+        Assert.Equal(last is null, screen.Contains("unknown release is older than 1f541300", StringComparison.Ordinal));
         var replicas = (await RunAsync("status --json")).Json.GetProperty("replicas");
         Assert.Equal(inJson, replicas[2].GetProperty("release").GetString());
     }
@@ -141,7 +141,7 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     private static bool IsChange(string request) => request.Contains("upgrade=finish", StringComparison.Ordinal);
 
     private string Roles(char level) => $$"""
-        "epochs": { "epoch": "1", "voters": "{{_voters}}", "level": "{{(char.IsLetter(level) ? '7' : level)}}" }
+        "epochs": { "epoch": "1", "voters": "{{_voters}}", "level": "{{(char.IsLetter(level) ? '8' : level)}}" }
         """
         + (char.IsLetter(level) ? $$""", "gateway": { "write_limits": "{{(level == 'y' ? "yes" : "no")}}" }""" : "");
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Paxi.Actors.Administration;
+using Paxi.Actors.Links;
 using Paxi.Node.Common;
 using Paxi.Node.Diagnosis;
 
@@ -66,8 +67,8 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
             yield return $"Releases differ: {each}.";
             if (releases.Any(static same => same.Key == Releases.Unreported))
             {
-                yield return "A replica of an unknown release is older than da70e9b6, so replicas of this release "
-                    + "ignore it, as in a network partition. See upgrading.md.";
+                yield return $"A replica of an unknown release is older than {PeerRelease.OldestName}, so replicas of "
+                    + "this release ignore it, as in a network partition. See upgrading.md.";
             }
         }
     }
