@@ -21,9 +21,7 @@ internal sealed class Deployment(string algorithm, bool isListed)
 
     public ClusterAddresses Addresses { get; } = new(FreePorts.Take(2 * Count), zoneSize: isListed ? Count : 1);
 
-    public string ClientFile => Addresses.Configuration($"algorithm = {algorithm}\n{Grid}");
-
-    private string Grid => algorithm == "wpaxos" && !isListed ? "grid.fz = 1" : "";
+    public string ClientFile => Addresses.Configuration($"algorithm = {algorithm}");
 
     /// <summary>The file with which both releases run.</summary>
     public string FileOf(int index) => isListed
@@ -37,10 +35,7 @@ internal sealed class Deployment(string algorithm, bool isListed)
             paxi {
               id = "{{Addresses.Id(index)}}"
               algorithm = {{algorithm}}
-              {{Grid}}
-              initial-voters = seed-nodes
               http-address = "{{Addresses.Http(index)}}"
-              reserve-v1 = on
               {{Snapshots}}
             }
             akka {

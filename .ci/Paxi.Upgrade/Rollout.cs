@@ -22,6 +22,8 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
             replicas.Start(index, before);
         }
 
+        await Replicas.UntilAsync("paxi bootstrap succeeds",
+            async () => (await replicas.CallAsync(before, "bootstrap")).Status == 0);
         for (var index = 0; index < Deployment.Count; index++)
         {
             await replicas.UntilReadyAsync(index);
