@@ -90,7 +90,7 @@ public sealed class StoredFormatTests
 
     [Theory]
     [InlineData("09 00 04", "unknown format 4; upgrade")]
-    [InlineData("09 00 03 08", "unknown level 8; upgrade")]
+    [InlineData("09 00 03 09", "unknown level 9; upgrade")]
     public void An_epoch_of_a_later_release_asks_for_an_upgrade(string bytes, string error) => Assert.Contains(
         error, Assert.Throws<WireFormatException>(() => Decode(Bytes(bytes))).Message, StringComparison.Ordinal);
 
