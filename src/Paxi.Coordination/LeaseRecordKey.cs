@@ -19,8 +19,10 @@ internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSett
     {
         var view = new LockView(_keys, locks.Clock, _seen);
         var timeToLive = settings.TimeoutSettings.HeartbeatTimeout;
+
+        // By the form of this ID, a restore into a protocol with a total order tells an Akka lease from a lock.
         var acquisition = new LockAcquisition(
-            view, LeaseManager.NewId(), timeToLive, _owner, LockWait.NeverIgnoringClaims)
+            view, LeaseManager.NewLockId(), timeToLive, _owner, LockWait.NeverIgnoringClaims)
         {
             ReplacesSameValue = true,
         };

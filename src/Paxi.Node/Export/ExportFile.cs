@@ -16,6 +16,9 @@ internal static class ExportFile
 {
     public const int Format = 1;
 
+    /// <summary>The field that orders the keys in the queue of a lock.</summary>
+    public const string CreateRevision = "create_revision";
+
     public const string WholeTransactions = "whole_transactions";
 
     public const string OneInstant = "one_instant";
@@ -36,7 +39,7 @@ internal static class ExportFile
         var file = new ExportWriter(to, revision, isSealed) { Limits = limits };
         await foreach (var entry in entries.WithCancellation(cancellation))
         {
-            await file.AddAsync(entry.Key, entry.Value, entry.Lease, cancellation);
+            await file.AddAsync(entry.Key, entry.Value, entry.Lease, entry.CreateRevision, cancellation);
         }
 
         return await file.EndAsync(origin is null ? null : await origin(), cancellation);

@@ -16,12 +16,21 @@ internal sealed class ExportNeeds
 
     private readonly HashSet<string> _journals = new(StringComparer.Ordinal);
     private readonly HashSet<string> _unfinished = new(StringComparer.Ordinal);
-    private readonly HashSet<long> _leases = [];
+    private readonly Dictionary<long, int> _keysOfLeases = [];
     private (string First, long Count)? _oversizedKeys;
 
     public long Keys { get; private set; }
 
-    public long Leases => _leases.Count;
+    public long Leases => _keysOfLeases.Count;
+
+    /// <summary>How many leases have more than one key.</summary>
+    public long SharedLeases => _keysOfLeases.Values.Count(static keys => keys > 1);
+
+    public int MostKeysOfOneLease => _keysOfLeases.Values.DefaultIfEmpty().Max();
+
+    public TimeSpan LongestTimeToLive { get; private set; }
+
+    public SavedLocks Locks { get; } = new();
 
     public long NameBytes { get; private set; }
 
@@ -50,14 +59,16 @@ internal sealed class ExportNeeds
         var nameBytes = KeyEncoding.GetByteCount(entry.Key);
         if (entry.IsLeased)
         {
-            _leases.Add(entry.Lease.Id);
+            _keysOfLeases[entry.Lease.Id] = _keysOfLeases.GetValueOrDefault(entry.Lease.Id) + 1;
+            LongestTimeToLive = entry.Lease.TimeToLive > LongestTimeToLive ? entry.Lease.TimeToLive : LongestTimeToLive;
             DeadlineBytes += KeyDeadlines.BytesOf(nameBytes, hasLock: false);
         }
-        else if (IsHeldLock(entry))
+        else if (entry.FindHeldRecord() is not null)
         {
             DeadlineBytes += KeyDeadlines.BytesOf(nameBytes, hasLock: true);
         }
 
+        Locks.Add(entry);
         Keys++;
         NameBytes += nameBytes;
         Bytes += BufferWriting.SizeOfBytes(nameBytes) + BufferWriting.SizeOfBytes(entry.Value.Length);
@@ -79,10 +90,6 @@ internal sealed class ExportNeeds
     /// <summary>Whether the value has the 19 digits in which Paxi.Persistence stores a 64-bit number.</summary>
     public static bool IsJournalNumber(ReadOnlySpan<byte> value) =>
         value.Length == JournalNumberDigits && !value.ContainsAnyExceptInRange((byte)'0', (byte)'9');
-
-    private static bool IsHeldLock(ExportedKey entry) =>
-        entry.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal)
-        && LockRecord.Parse(entry.Value) is { IsHeld: true };
 
     /// <summary>A journal keeps such numbers in <c>%offset</c> and <c>ID/highest</c> below its prefix.</summary>
     private static string? JournalPrefixOf(string key) =>

@@ -1,11 +1,11 @@
 using System.Globalization;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Export;
 
@@ -15,6 +15,21 @@ namespace Paxi.Node.Export;
 /// </summary>
 internal sealed class ExportReader(Stream source)
 {
+    private const string BrokenName = "the name of a field has half of a surrogate pair";
+
+    /// <summary>Far fewer IDs of etcd than of wpaxos seem to contain a time to live below this.</summary>
+    private static readonly TimeSpan s_plausibleTimeToLive = TimeSpan.FromDays(366);
+
+    /// <summary>The last two are in files that are converted from etcd's JSON. An import sets them anew.</summary>
+    private static readonly string[] s_keyFields =
+    [
+        "key", "key_base64", "value", "value_base64", "lease", "ttl", ExportFile.CreateRevision, "mod_revision",
+        "version",
+    ];
+
+    /// <summary>The time to live of each lease that has been read.</summary>
+    private readonly Dictionary<long, TimeSpan> _leases = [];
+
     private ExportSummary _summary = new(0, 0, 0);
     private BackupOrigin? _origin;
     private BackupLimits? _limits;
@@ -55,7 +70,7 @@ internal sealed class ExportReader(Stream source)
         using var lines = new ExportLines(source);
         var (revision, isSealed) = Parse(lines, ReadHeader, isHeader: true);
         var (keys, leased, withoutTimeToLive) = (0L, 0L, 0L);
-        while (Parse(lines, line => ReadEntry(line, keys, revision), isHeader: false) is { } entry)
+        while (Parse(lines, line => ReadEntry(line, keys, revision, isSealed), isHeader: false) is { } entry)
         {
             (keys, leased) = (keys + 1, leased + (entry.IsLeased ? 1 : 0));
             withoutTimeToLive += entry.LacksTimeToLive ? 1 : 0;
@@ -150,7 +165,7 @@ internal sealed class ExportReader(Stream source)
     }
 
     /// <returns>Null for the last line.</returns>
-    private ExportedKey? ReadEntry(JsonElement line, long keysRead, long revision)
+    private ExportedKey? ReadEntry(JsonElement line, long keysRead, long revision, bool isSealed)
     {
         if ((Find(line, "key") ?? Find(line, "key_base64")) is null && Find(line, "end") is not null)
         {
@@ -164,42 +179,133 @@ internal sealed class ExportReader(Stream source)
         }
 
         var (key, value) = (Bytes(line, "key", "key_base64"), Bytes(line, "value", "value_base64"));
+        CheckFields(line);
         if (key.Length is 0 or > KeyValueStore.MaxLargeKeyBytes)
         {
             throw new FormatException(
                 $"a key has 1 to {KeyValueStore.MaxLargeKeyBytes} bytes, and this one has {key.Length}");
         }
 
-        return value.Length <= KeyValueStore.MaxLargeValueBytes
-            ? new ExportedKey(KeyEncoding.GetString(key), value, ReadLease(line, revision))
-            : throw new FormatException(
+        if (value.Length > KeyValueStore.MaxLargeValueBytes)
+        {
+            throw new FormatException(
                 $"a value has at most {KeyValueStore.MaxLargeValueBytes} bytes, and this one has {value.Length}");
+        }
+
+        var created = ReadCreateRevision(line);
+        var entry = new ExportedKey(KeyEncoding.GetString(key), value)
+        {
+            CreateRevision = created,
+            LacksOrder = revision == 0 && created == 0,
+        };
+        var (id, timeToLive) = (ReadLeaseId(line), ReadTimeToLive(line));
+        if (id == 0)
+        {
+            return timeToLive is { } own
+                ? entry with { Lease = SavedLease.Implied(key, own), HasImpliedLease = true }
+                : entry;
+        }
+
+        var lease = new SavedLease(id, timeToLive ?? (revision == 0 ? TimeToLiveInId(line, isSealed) : TimeSpan.Zero));
+        CheckLease(line, lease);
+        return entry with { Lease = lease };
+    }
+
+    /// <summary>A field that is not read may be meant as a TTL or as the value, so it is an error.</summary>
+    private static void CheckFields(JsonElement line)
+    {
+        Span<bool> isSeen = stackalloc bool[s_keyFields.Length];
+        foreach (var field in line.EnumerateObject().Where(static one => one.Value.ValueKind != JsonValueKind.Null))
+        {
+            var name = NameOf(field);
+            var index = Array.IndexOf(s_keyFields, name);
+            if (index < 0)
+            {
+                throw new FormatException($"the field {ValueText.Show(Encoding.UTF8.GetBytes(name), 80)} is unknown; "
+                    + "remove it, or rename it to key, value, ttl or lease");
+            }
+
+            if (isSeen[index])
+            {
+                throw new FormatException($"\"{name}\" occurs twice; remove one of them");
+            }
+
+            isSeen[index] = true;
+        }
+    }
+
+    private static string NameOf(JsonProperty field)
+    {
+        try
+        {
+            return field.Name;
+        }
+        catch (InvalidOperationException fault)
+        {
+            throw new FormatException(BrokenName, fault);
+        }
+    }
+
+    private void CheckLease(JsonElement line, SavedLease lease)
+    {
+        if (!_leases.TryAdd(lease.Id, lease.TimeToLive) && _leases[lease.Id] != lease.TimeToLive)
+        {
+            var id = ValueText.Show(Encoding.UTF8.GetBytes(Require(line, "lease").ToString()), 80);
+            throw new FormatException($"the lease {id} has another \"ttl\" in an earlier line, but its keys expire "
+                + "together; remove \"lease\" to give each key its own TTL");
+        }
+    }
+
+    /// <summary>The JSON of etcd's gateway has its numbers in quotes.</summary>
+    private static long ReadCreateRevision(JsonElement line)
+    {
+        if (Find(line, ExportFile.CreateRevision) is not { } field)
+        {
+            return 0;
+        }
+
+        return field.ValueKind == JsonValueKind.String && long.TryParse(
+            Text(line, ExportFile.CreateRevision), NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
+            ? revision
+            : Number(line, ExportFile.CreateRevision);
     }
 
     /// <summary>Files that are converted from etcd's JSON have null, 0 or an empty string for no lease.</summary>
-    private static SavedLease ReadLease(JsonElement line, long revision)
+    private static long ReadLeaseId(JsonElement line) => Find(line, "lease") switch
     {
-        var id = Find(line, "lease") switch
-        {
-            null => 0,
-            { ValueKind: JsonValueKind.Number } number => ParseLeaseId(number),
-            _ => ParseLeaseId(Text(line, "lease")),
-        };
-        if (id == 0)
-        {
-            return default;
-        }
+        null => 0,
+        { ValueKind: JsonValueKind.Number } number => ParseLeaseId(number),
+        _ => ParseLeaseId(Text(line, "lease")),
+    };
 
+    private static TimeSpan? ReadTimeToLive(JsonElement line)
+    {
         if (Find(line, "ttl") is null)
         {
-            var isOfSingleKey = revision == 0 && Require(line, "lease").ValueKind == JsonValueKind.String;
-            return isOfSingleKey ? SavedLease.OfSingleKey(id) : new(id, TimeSpan.Zero);
+            return null;
         }
 
         var (seconds, max) = (Number(line, "ttl"), (long)StoreLimits.MaxTimeToLive.TotalSeconds);
-        return seconds >= 1 && seconds <= max
-            ? new(id, TimeSpan.FromSeconds(seconds))
-            : throw new FormatException($"\"ttl\" must be from 1 to {max} seconds");
+        if (seconds < 1 || seconds > max)
+        {
+            throw new FormatException($"\"ttl\" must be from 1 to {max} seconds; a permanent key has no \"ttl\"");
+        }
+
+        return TimeSpan.FromSeconds(seconds);
+    }
+
+    /// <summary>Earlier files of wpaxos have the time to live only in the ID. Zero if it is not such an ID.</summary>
+    /// <param name="isSealed">Whether it is a backup, which was not converted from another store.</param>
+    private static TimeSpan TimeToLiveInId(JsonElement line, bool isSealed)
+    {
+        if (Require(line, "lease").ValueKind != JsonValueKind.String
+            || !long.TryParse(Text(line, "lease"), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var id))
+        {
+            return TimeSpan.Zero;
+        }
+
+        var timeToLive = KeyLeases.TimeToLiveOf(id);
+        return isSealed || timeToLive <= s_plausibleTimeToLive ? timeToLive : TimeSpan.Zero;
     }
 
     private static long ParseLeaseId(JsonElement number)
@@ -209,7 +315,7 @@ internal sealed class ExportReader(Stream source)
             return id;
         }
 
-        return number.TryGetDouble(out var rounded) && rounded == 0 ? 0 : HashLeaseId(number.GetRawText());
+        return number.TryGetDouble(out var rounded) && rounded == 0 ? 0 : SavedLease.IdFor(number.GetRawText());
     }
 
     private static long ParseLeaseId(string text)
@@ -220,12 +326,8 @@ internal sealed class ExportReader(Stream source)
         }
 
         var isHexadecimal = long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var id);
-        return isHexadecimal ? id : HashLeaseId(text);
+        return isHexadecimal ? id : SavedLease.IdFor(text);
     }
-
-    /// <summary>An ID in another notation only has to tell the leases apart.</summary>
-    private static long HashLeaseId(string id) =>
-        (BitConverter.ToInt64(SHA256.HashData(Encoding.UTF8.GetBytes(id))) & long.MaxValue) | 1;
 
     private static byte[] Bytes(JsonElement line, string textName, string base64Name)
     {
@@ -262,7 +364,7 @@ internal sealed class ExportReader(Stream source)
         }
         catch (InvalidOperationException fault)
         {
-            throw new FormatException("the name of a field has half of a surrogate pair", fault);
+            throw new FormatException(BrokenName, fault);
         }
     }
 
@@ -305,17 +407,4 @@ internal sealed class ExportReader(Stream source)
 
     private sealed class NoHeaderException(string cause)
         : FormatException(cause + """; an export begins with a line such as {"paxi_export":1,"revision":7}""");
-}
-
-internal sealed record ExportedKey(string Key, byte[] Value, SavedLease Lease = default)
-{
-    public bool IsLeased => Lease.Id != 0;
-
-    public bool IsOfLock => LockWrites.IsLockKey(Key, Lease.Id);
-
-    /// <summary>Whether the user must choose a TTL. Locks are exempt, as theirs only delays the next holder.</summary>
-    public bool LacksTimeToLive => IsLeased && Lease.TimeToLive == TimeSpan.Zero && !IsOfLock;
-
-    /// <summary>The revision of its last write, if a backup knows it. The file does not store it.</summary>
-    public long Revision { get; init; }
 }

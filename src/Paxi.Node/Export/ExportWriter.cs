@@ -45,7 +45,12 @@ internal sealed class ExportWriter
 
     public BackupLimits? Limits { get; init; }
 
-    public Task AddAsync(string key, ReadOnlyMemory<byte> value, SavedLease lease, CancellationToken cancellation)
+    public Task AddAsync(string key, ReadOnlyMemory<byte> value, SavedLease lease, CancellationToken cancellation) =>
+        AddAsync(key, value, lease, createRevision: 0, cancellation);
+
+    /// <param name="createRevision">Is saved for a key in the queue of a lock; 0 if it is not known.</param>
+    public Task AddAsync(
+        string key, ReadOnlyMemory<byte> value, SavedLease lease, long createRevision, CancellationToken cancellation)
     {
         AppendLine(json =>
         {
@@ -76,6 +81,11 @@ internal sealed class ExportWriter
             if (lease.TimeToLive > TimeSpan.Zero)
             {
                 json.WriteNumber("ttl", (long)Math.Ceiling(lease.TimeToLive.TotalSeconds));
+            }
+
+            if (createRevision > 0 && ExportedKey.IsQueueKey(key, lease.Id))
+            {
+                json.WriteNumber(ExportFile.CreateRevision, createRevision);
             }
         });
         (_count, _leased) = (_count + 1, _leased + (lease.Id == 0 ? 0 : 1));

@@ -43,6 +43,9 @@ internal sealed class LockImport(Func<Command, Task<Reply>> send, LockFloor? flo
             : await WriteValueAsync(entry, mayReplace: static _ => false);
     }
 
+    /// <summary>Writes a record that is not a line of the file, so it is not counted if it is skipped.</summary>
+    public Task<Reply> AddAsync(ExportedKey entry) => new LockImport(send, floor).WriteAsync(entry);
+
     private static bool LacksConditions(Reply reply) =>
         reply.Store is StoreRefusal { Fault: StoreFault.NoOrder or StoreFault.NotBegun };
 

@@ -24,6 +24,7 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
 {
     private ExportWriter? _file;
     private LeaseLookup? _leases;
+    private QueueLookup? _queues;
 
     public BackupLimits? Limits { get; init; }
 
@@ -31,6 +32,7 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
     public async Task<ExportSummary> WriteAsync(Scan scan, CancellationToken cancellation)
     {
         _leases = new LeaseLookup(client, scan.Timeout, cancellation);
+        _queues = new QueueLookup(client, scan.Timeout, cancellation);
         var first = await FirstPageAsync(scan, cancellation);
         if (!first.HasMore)
         {
@@ -126,9 +128,10 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
         long revision, IReadOnlyList<RangeSnapshotEntry> entries, CancellationToken cancellation)
     {
         _file ??= new ExportWriter(to, revision, isSealed) { Limits = Limits };
-        foreach (var (entry, lease) in entries.Zip(await _leases!.FindAsync(entries)))
+        var createRevisions = await _queues!.FindAsync(entries, revision);
+        foreach (var (entry, lease, created) in entries.Zip(await _leases!.FindAsync(entries), createRevisions))
         {
-            await _file.AddAsync(entry.Key, entry.Value, lease, cancellation);
+            await _file.AddAsync(entry.Key, entry.Value, lease, created, cancellation);
         }
     }
 }

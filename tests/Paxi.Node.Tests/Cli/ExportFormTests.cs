@@ -75,7 +75,7 @@ public sealed class ExportFormTests : CommandLineSpec
     [InlineData("7587861234567890123", 1)]
     public async Task Only_a_lease_with_an_id_counts_and_empty_lines_are_skipped(string lease, int leased)
     {
-        var entry = $$"""{"key":"k","value":"v","lease":{{lease}}}""";
+        var entry = $$"""{"key":"k","value":"v","create_revision":"2","mod_revision":2,"lease":{{lease}}}""";
         Input = Encoding.UTF8.GetBytes($"\n{Header} \r\n{entry}\n\n{End}{new string('\n', 1000)}");
         var json = (await RunAsync("restore - --verify --json")).Json;
         Assert.Equal((1, leased), (json.GetProperty("keys").GetInt32(), json.GetProperty("leased").GetInt32()));
@@ -100,6 +100,15 @@ public sealed class ExportFormTests : CommandLineSpec
     [InlineData(Header + """{"key":"k","value":5}""", "line 2: \"value\" is a number; it must be a string")]
     [InlineData(Header + """{"key":"k"}""", "line 2: \"value\" is missing")]
     [InlineData(Header + """{"key":"k","value":"","lease":true}""", "line 2: \"lease\" is true")]
+    [InlineData(Header + """{"key":"k","value":"","ttl":0}""", "line 2: \"ttl\" must be from 1 to")]
+    [InlineData(Header + """{"key":"k","value":"","ttl":-1}""", "line 2: \"ttl\" must be a whole number")]
+    [InlineData(Header + """{"key":"k","value":"","ttl":"60"}""", "line 2: \"ttl\" is a string")]
+    [InlineData(Header + """{"key":"k","value":"","TTL":60}""", "line 2: the field TTL is unknown")]
+    [InlineData(Header + """{"key":"k","value":"","ttl":1,"ttl":2}""", "line 2: \"ttl\" occurs twice")]
+    [InlineData(
+        Header + """{"key":"a","value":"","lease":"1","ttl":3}""" + "\n"
+        + """{"key":"b","value":"","lease":"1","ttl":9}""",
+        "line 3: the lease 1 has another \"ttl\"")]
     [InlineData(Header + """{"key":"k","value":"é"}""", "line 2: the text is not UTF-8")]
     [InlineData(Header + Entry + End + Header, "line 4 follows the line with \"end\", which is line 3")]
     public async Task A_refusal_names_the_line_and_the_cause(string text, string error)

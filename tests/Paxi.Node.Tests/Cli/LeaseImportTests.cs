@@ -95,6 +95,95 @@ public sealed class LeaseImportTests : CommandLineSpec
         Assert.Equal(TimeSpan.FromSeconds(10), new ExportReader(file).Entries().Single().Lease.TimeToLive);
     }
 
+    [Theory]
+    [InlineData("694d7a3b5c1e0f04")]
+    [InlineData("session")]
+    public void An_id_of_another_store_has_no_time_to_live(string lease)
+    {
+        using var file = File.OpenRead(FileWith(0, Line("k", lease, null)));
+
+        Assert.True(new ExportReader(file).Entries().Single().LacksTimeToLive);
+    }
+
+    [Theory]
+    [InlineData("paxos", "import")]
+    [InlineData("paxos", "restore --overwrite")]
+    [InlineData("m2paxos", "import")]
+    [InlineData("m2paxos", "restore --overwrite")]
+    public async Task A_time_to_live_without_a_lease_gets_its_own_in_every_import(string algorithm, string verb)
+    {
+        await using var replica = await StartAsync(algorithm);
+        foreach (var seconds in (int[])[600, 600, 900])
+        {
+            var file = FileWith(
+                0, $$"""{"key":"a","value":"v","ttl":{{seconds}}}""",
+                """{"key":"b","value":"v","lease":null,"ttl":7200}""");
+
+            Assert.Matches("^[a-z]+ 2( keys)?\n", (await RunAsync($"{verb} {file}")).Out);
+            Assert.Equal((seconds, 7200), (await SecondsOfAsync("a"), await SecondsOfAsync("b")));
+        }
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("m2paxos")]
+    public async Task A_lease_that_the_cluster_has_does_not_replace_the_time_to_live(string algorithm)
+    {
+        await using var replica = await StartAsync(algorithm);
+        await RunAsync("import", FileWith(0, Line("first", "1", 600)));
+
+        foreach (var _ in Enumerable.Range(0, 2))
+        {
+            var file = FileWith(0, Line("user/1", "1", 7200), Line("user/2", "2", 900));
+            Assert.Equal("imported 2\n", (await RunAsync("import", file)).Out);
+        }
+
+        Assert.Equal(
+            (600, 7200, 900),
+            (await SecondsOfAsync("first"), await SecondsOfAsync("user/1"), await SecondsOfAsync("user/2")));
+    }
+
+    [Fact]
+    public async Task The_last_line_of_a_key_decides_its_time_to_live()
+    {
+        await using var replica = await StartAsync("paxos");
+        var between = Enumerable.Range(10, 200).Select(static n => Line($"k{n}", $"{n}", 600));
+        var file = FileWith(
+            0,
+            [Line("a", "1", 60), Line("b", "2", 60), .. between, """{"key":"a","value":"v"}""", Line("b", "3", 900)]);
+
+        Assert.Equal("imported 202\n", (await RunAsync("import", file)).Out);
+
+        Assert.Equal((0, 900), ((await replica.Client.GetEntryAsync("a"))!.Lease, await SecondsOfAsync("b")));
+    }
+
+    [Theory]
+    [InlineData("m2paxos", 1, 600_000_000, "", "a TTL is at most 536870911 seconds")]
+    [InlineData("m2paxos", 1, null, "--ttl 600000000", "a TTL is at most 536870911 seconds")]
+    [InlineData("paxos", StoreLimits.LeaseKeys + 1, 60, "", "a lease has at most 25000 keys")]
+    public async Task A_lease_beyond_the_limits_of_the_protocol_is_refused_before_any_write(
+        string algorithm, int keys, int? seconds, string option, string error)
+    {
+        await using var replica = await StartAsync(algorithm);
+        var leased = Enumerable.Range(0, keys).Select(n => Line($"k{n}", "1f", seconds));
+
+        var ran = await RunAsync($"import {FileWith(0, ["""{"key":"a","value":"v"}""", .. leased])} {option}");
+
+        Assert.Matches($"^1 .*{error}", $"{ran.Status} {ran.Error}");
+        Assert.Null(await replica.Client.GetStringAsync("a"));
+    }
+
+    [Fact]
+    public async Task Keys_that_cannot_share_their_lease_keep_its_time_to_live()
+    {
+        await using var replica = await StartAsync("m2paxos");
+
+        var ran = await RunAsync("import", FileWith(7, Line("a", "1f", 3600), Line("b", "1f", 3600)));
+
+        Assert.Contains("keys cannot share a lease", ran.Error, StringComparison.Ordinal);
+        Assert.Equal((3600, 3600), (await SecondsOfAsync("a"), await SecondsOfAsync("b")));
+    }
+
     [Fact]
     public async Task A_protocol_without_leases_gets_no_key()
     {
@@ -168,9 +257,9 @@ public sealed class LeaseImportTests : CommandLineSpec
         Cluster.Store = DispatchProxy.Create<IPaxiClient, EmptyLocalScans>();
         ((EmptyLocalScans)Cluster.Store).Inner = replica.Client;
 
-        var ran = await RunAsync("import", FileWith(0, Line("akka/leases/job", "1f", 60)));
+        var ran = await RunAsync("import", FileWith(7, Line("a", "1f", 60)));
 
-        Assert.Equal("imported 0; skipped 1 of locks\n", ran.Out);
+        Assert.Matches("^1 .*may issue lower revisions", $"{ran.Status} {ran.Error}");
     }
 
     [Fact]
@@ -230,6 +319,13 @@ public sealed class LeaseImportTests : CommandLineSpec
         {{string.Join('\n', lines)}}
         {"end":true,"count":{{lines.Length}}}
         """);
+
+    private async Task<int> SecondsOfAsync(string key)
+    {
+        var id = (await Cluster.Store!.GetEntryAsync(key))!.Lease;
+        var lease = (await Cluster.Store!.SendAsync(new GetLease(id))).Store as LeaseResult;
+        return (int)(lease?.TimeToLive ?? KeyLeases.TimeToLiveOf(id)).TotalSeconds;
+    }
 
     private async Task<InMemoryReplica> StartAsync(string algorithm)
     {

@@ -121,6 +121,9 @@ public sealed class JournalReplay
 
     /// <summary>Only a replay with a single store has leases that keys can share.</summary>
     internal TimeSpan TimeToLiveOf(long lease) => _stores[0].TimeToLiveOf(lease);
+
+    /// <summary>The revision in which a key was created; 0 without a total order.</summary>
+    internal long CreateRevisionOf(string key) => _stores[0].CreateRevisionOf(KeyEncoding.GetBytes(key));
 }
 
 /// <summary>

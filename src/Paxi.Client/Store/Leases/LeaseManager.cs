@@ -11,8 +11,12 @@ internal sealed class LeaseManager(StoreClientBase store)
     /// The client chooses lease IDs, because a store that was restored from a backup would reuse its own, and two
     /// holders would then renew one lease. Another user could also predict the store's IDs.
     /// </summary>
-    public static long NewId() =>
-        Math.Max(1, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
+    public static long NewId()
+    {
+        // A restore would take the keys of a lease with such an ID for locks.
+        var id = Math.Max(1, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
+        return LockWrites.IsLockLease(id) ? id ^ (1L << 62) : id;
+    }
 
     /// <summary>An ID with which a full store grants the lease from its reserve for locks.</summary>
     public static long NewLockId() => LockWrites.LeaseId(NewId());

@@ -206,6 +206,10 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         return (versions.Newest.ToArray(), _mvcc?.StateOf(number).Metadata.Lease ?? RecordOf(key).Metadata.Lease);
     }
 
+    /// <summary>The revision in which a key that is present was created; 0 without a total order.</summary>
+    internal long CreateRevisionOf(ReadOnlySpan<byte> key) =>
+        _mvcc?.StateOf(_keys.Find(key, out _)).Metadata.Create ?? 0;
+
     /// <summary>The time to live that a lease was granted; zero if there is no such lease.</summary>
     internal TimeSpan TimeToLiveOf(long lease)
     {

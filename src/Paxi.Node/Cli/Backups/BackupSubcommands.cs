@@ -200,8 +200,8 @@ internal static class BackupSubcommands
             var preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);
             preparation.CheckFile(timeToLive);
             var lockFloor = await preparation.BeforeRestoreAsync(call, placement, cancellation);
-            var leases = new LeaseImport(call, protocol.HasTotalOrder, timeToLive, cancellation);
-            return await RestoreAsync(context, call, source, summary, leases, lockFloor, preparation, cancellation);
+            var holders = await preparation.CreateHolderImportAsync(call, lockFloor, timeToLive, cancellation);
+            return await RestoreAsync(context, call, source, summary, holders, lockFloor, preparation, cancellation);
         };
     }
 
@@ -252,10 +252,10 @@ internal static class BackupSubcommands
 
     /// <summary>Writes the file's keys. Ordinary keys use <see cref="Set"/>, which every protocol supports.</summary>
     private static async Task<int> RestoreAsync(
-        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, LeaseImport leases,
+        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, HolderImport holders,
         LockFloor? lockFloor, RestorePreparation preparation, CancellationToken cancellation)
     {
-        var (written, locks) = (0L, new LockImport(SendAsync, lockFloor));
+        var written = 0L;
         var markers = new JournalMarkers(context, call, cancellation);
         if (lockFloor is null && await markers.SetAsync(source.Needs) is { } markerFailure)
         {
@@ -263,8 +263,8 @@ internal static class BackupSubcommands
         }
 
         var window = new WriteWindow(summary.Keys, batch => batch.Select(entry => new StartedWrite(WriteAsync(entry))));
-        var stop = await window.WriteAsync(source.Entries());
-        written = window.Done - Skipped();
+        var stop = await window.WriteAsync(source);
+        written = window.Done - holders.Skipped;
         await preparation.FinishAsync(cancellation);
         if (stop is not null)
         {
@@ -276,16 +276,10 @@ internal static class BackupSubcommands
             return Stopped(removalFailure);
         }
 
-        return call.Done($"restored {Keys(written)}{leases.Summary}{locks.Summary}", WriteCounts);
+        return call.Done($"restored {Keys(written)}{holders.Summary}", WriteCounts);
 
-        long Skipped() => locks.Skipped + leases.Skipped;
-
-        Task<Reply> WriteAsync(ExportedKey entry) => entry switch
-        {
-            { IsLeased: true } => leases.WriteAsync(entry),
-            _ when LockImport.Takes(entry) => locks.WriteAsync(entry),
-            _ => SendAsync(new Set(entry.Key, entry.Value)),
-        };
+        Task<Reply> WriteAsync(ExportedKey entry) =>
+            HolderImport.Takes(entry) ? holders.WriteAsync(entry) : SendAsync(new Set(entry.Key, entry.Value));
 
         Task<Reply> SendAsync(Paxi.Actors.Clients.Command command) => RepeatedWrite.SendAsync(
             () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation);
@@ -306,8 +300,8 @@ internal static class BackupSubcommands
         {
             json.WriteNumber("restored", written);
             json.WriteNumber("leased", summary.Leased);
-            json.WriteNumber("locks", locks.Skipped);
-            json.WriteNumber("skipped", Skipped());
+            json.WriteNumber("locks", holders.SkippedOfLocks);
+            json.WriteNumber("skipped", holders.Skipped);
         }
     }
 

@@ -71,8 +71,7 @@ internal static class ImportSubcommand
         TimeSpan? timeToLive, bool keepsRevisions, CancellationToken cancellation)
     {
         var written = 0L;
-        LockImport? locks = null;
-        LeaseImport? leases = null;
+        HolderImport? holders = null;
         var markers = new JournalMarkers(context, call, cancellation);
         try
         {
@@ -80,26 +79,19 @@ internal static class ImportSubcommand
             var hasNoOrder = !protocol.HasTotalOrder;
             var preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);
             preparation.CheckFile(timeToLive);
-            leases = new LeaseImport(call, protocol.HasTotalOrder, timeToLive, cancellation);
-            locks = new LockImport(
-                command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation),
-                await preparation.BeforeImportAsync(call, keepsRevisions, cancellation));
+            var floor = await preparation.BeforeImportAsync(call, keepsRevisions, cancellation);
+            holders = await preparation.CreateHolderImportAsync(call, floor, timeToLive, cancellation);
             if (!hasNoOrder && await markers.SetAsync(source.Needs) is { } markerFailure)
             {
                 throw StoreClient.Fault(markerFailure);
             }
 
-            // In a cluster that is in use, the lock's holder still has this key, or has released it.
-            Task<Reply> WriteAloneAsync(ExportedKey entry) => entry switch
-            {
-                { IsLeased: true, IsOfLock: true } when !preparation.IsIntoNewCluster => Task.FromResult(locks.Skip()),
-                { IsLeased: true } => leases.WriteAsync(entry),
-                _ when LockImport.Takes(entry) => locks.WriteAsync(entry),
-                _ => SendAsync(OffsetImport.CommandFor(entry, DateTimeOffset.UtcNow)),
-            };
+            Task<Reply> WriteAloneAsync(ExportedKey entry) => HolderImport.Takes(entry)
+                ? holders.WriteAsync(entry)
+                : SendAsync(OffsetImport.CommandFor(entry, DateTimeOffset.UtcNow));
 
             bool IsOrdinary(ExportedKey entry) =>
-                !entry.IsLeased && !LockImport.Takes(entry) && (hasNoOrder || !OffsetImport.Takes(entry));
+                !HolderImport.Takes(entry) && (hasNoOrder || !OffsetImport.Takes(entry));
 
             // Without a total order, a transaction moves its keys to one owner, and cannot span placement rules.
             var keysInCommand = hasNoOrder ? 1 : WriteWindow.KeysPerBatch;
@@ -109,7 +101,7 @@ internal static class ImportSubcommand
                     .Select(puts => new StartedWrite(SendAsync(new Conditional([], puts, [])), puts.Length)),
                 .. batch.Where(entry => !IsOrdinary(entry)).Select(entry => new StartedWrite(WriteAloneAsync(entry))),
             ]);
-            var stop = await window.WriteAsync(source.Entries());
+            var stop = await window.WriteAsync(source);
             written = window.Done - Skipped();
             await preparation.FinishAsync(cancellation);
             if (stop is not null)
@@ -129,9 +121,9 @@ internal static class ImportSubcommand
                 : fault.Reply.Error);
         }
 
-        return call.Done($"imported {written}{leases.Summary}{locks.Summary}", WriteCounts);
+        return call.Done($"imported {written}{holders.Summary}", WriteCounts);
 
-        long Skipped() => (locks?.Skipped ?? 0) + (leases?.Skipped ?? 0);
+        long Skipped() => holders?.Skipped ?? 0;
 
         Task<Reply> SendAsync(Conditional command) =>
             call.Client.SendAsync(command with { Timeout = call.Timeout, Mode = ReadMode.Log }, cancellation);
@@ -143,7 +135,7 @@ internal static class ImportSubcommand
         {
             json.WriteNumber("imported", written);
             json.WriteNumber("leased", summary.Leased);
-            json.WriteNumber("locks", locks?.Skipped ?? 0);
+            json.WriteNumber("locks", holders?.SkippedOfLocks ?? 0);
             json.WriteNumber("skipped", Skipped());
         }
     }

@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.CommandLine;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.Export;
@@ -13,8 +15,8 @@ namespace Paxi.Node.Cli;
 /// <param name="assumed">The time to live of a lease for which the file has none, except for a lock.</param>
 internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? assumed, CancellationToken cancellation)
 {
-    /// <summary>The longest default of a lock, which is that of an Akka lease.</summary>
-    private static readonly TimeSpan s_lockTimeToLive = TimeSpan.FromSeconds(120);
+    /// <summary>The leases that this command has started, each with its ID in the cluster.</summary>
+    private readonly ConcurrentDictionary<SavedLease, long> _started = new();
 
     private long _skipped;
 
@@ -30,8 +32,9 @@ internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? 
     /// <returns>The outcome is <see cref="Outcome.Done"/> if the key was written or skipped.</returns>
     public async Task<Reply> WriteAsync(ExportedKey entry)
     {
-        var lease = LeaseFor(entry);
-        var reply = await RepeatedWrite.SendAsync(() => TryWriteAsync(entry, lease), cancellation);
+        // A line without a lease has no holder to tell from another, so it overwrites like any such line.
+        Condition[] when = entry is { HasImpliedLease: true, IsOfLock: false } ? [] : [HasLease(entry.Key, 0)];
+        var reply = await PutAsync(entry, when);
         if (reply.Store is ConditionalResult { Succeeded: false })
         {
             Interlocked.Increment(ref _skipped);
@@ -40,50 +43,104 @@ internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? 
         return reply;
     }
 
+    /// <summary>Writes a key that is not a line of the file, unless it exists. It is not counted.</summary>
+    public Task<Reply> AddAsync(ExportedKey entry) => PutAsync(entry, [Condition.Absent(entry.Key)]);
+
+    private static Condition HasLease(string key, long id) =>
+        new(KeyRange.Of(key), EntryField.Lease, Relation.Equal) { Number = id };
+
+    /// <summary>A file has whole seconds.</summary>
+    private static bool AreEqual(TimeSpan one, TimeSpan other) =>
+        Math.Ceiling(one.TotalSeconds) == Math.Ceiling(other.TotalSeconds);
+
+    private Task<Reply> PutAsync(ExportedKey entry, Condition[] when)
+    {
+        var lease = LeaseFor(entry);
+        return RepeatedWrite.SendAsync(() => TryPutAsync(entry, lease, when), cancellation);
+    }
+
     private SavedLease LeaseFor(ExportedKey entry)
     {
-        var (id, saved) = entry.Lease;
-        var timeToLive = saved > TimeSpan.Zero ? saved
-            : entry.LacksTimeToLive && assumed is { } chosen ? chosen
-            : s_lockTimeToLive;
+        var lease = entry.LacksTimeToLive ? entry.Lease with { TimeToLive = assumed!.Value } : entry.Lease;
 
-        // A restore changes the order of a lock's queue, so neither its holder nor a waiter may keep a place in it.
+        // The key gets a new fencing token, so neither its holder nor a waiter may keep it. The kind of the ID stays
+        // the same, because the next backup recognizes a lock by it.
         if (entry.IsOfLock)
         {
-            id = LeaseManager.NewId();
+            var id = LockWrites.IsLockLease(lease.Id) ? LeaseManager.NewLockId() : LeaseManager.NewId();
+            lease = new(id, entry.LockTimeToLive);
         }
 
         // Without a total order, the ID encodes the time to live. An ID that already encodes it stays the same.
-        return new(hasTotalOrder ? id : KeyLeases.NewId(timeToLive, id), timeToLive);
+        return hasTotalOrder ? lease : lease with { Id = KeyLeases.NewId(lease.TimeToLive, lease.Id) };
     }
 
-    private async Task<Reply> TryWriteAsync(ExportedKey entry, SavedLease lease)
+    /// <param name="when">If these are false, the key is still written if it has the same lease.</param>
+    private async Task<Reply> TryPutAsync(ExportedKey entry, SavedLease lease, Condition[] when)
     {
-        var put = new Put(entry.Key, entry.Value) { Lease = lease.Id };
-        if (hasTotalOrder)
+        var id = lease.Id;
+        if (hasTotalOrder && !_started.TryGetValue(lease, out id))
         {
-            var grant = await SendAsync(new GrantLease(lease.TimeToLive) { Id = lease.Id });
-            if (grant is not ({ Outcome: Outcome.Done } or { Store: StoreRefusal { Fault: StoreFault.LeaseExists } }))
+            (var start, id) = await StartAsync(lease, acceptsAnyTimeToLive: entry.LacksTimeToLive);
+            if (start.Outcome != Outcome.Done)
             {
-                return grant;
+                return Repeatable(start);
             }
-        }
-        else
-        {
-            put = KeyLeases.Starting(put, lease.Id);
+
+            _started[lease] = id;
         }
 
-        var reply = await PutIfLeaseIsAsync(0);
+        var put = new Put(entry.Key, entry.Value) { Lease = id };
+        put = hasTotalOrder ? put : KeyLeases.Starting(put, id);
+        var reply = await SendAsync(new Conditional(when, [put], []));
         if (reply.Store is ConditionalResult { Succeeded: false })
         {
-            reply = await PutIfLeaseIsAsync(lease.Id);
+            reply = await SendAsync(new Conditional([HasLease(entry.Key, id)], [put], []));
         }
 
-        // A short lease can expire before its key is written. Without the refusal, the next attempt grants it again.
-        return reply.Store is StoreRefusal { Fault: StoreFault.NoSuchLease } ? reply with { Store = null } : reply;
+        return Repeatable(reply);
 
-        Task<Reply> PutIfLeaseIsAsync(long id) => SendAsync(new Conditional(
-            [new Condition(KeyRange.Of(entry.Key), EntryField.Lease, Relation.Equal) { Number = id }], [put], []));
+        // A short lease can expire before its key is written. Without the refusal, the next attempt grants it again.
+        Reply Repeatable(Reply last)
+        {
+            if (last.Store is not StoreRefusal { Fault: StoreFault.NoSuchLease })
+            {
+                return last;
+            }
+
+            _started.TryRemove(lease, out _);
+            return last with { Store = null };
+        }
+    }
+
+    /// <summary>Grants the lease, or restarts it if the cluster has it already.</summary>
+    /// <returns>The last reply, and the ID that the keys get.</returns>
+    private async Task<(Reply Reply, long Id)> StartAsync(SavedLease lease, bool acceptsAnyTimeToLive)
+    {
+        // Converted files have IDs such as 1, which may belong to a lease with another time to live or another user.
+        foreach (var id in (long[])[lease.Id, SavedLease.IdFor($"{lease.Id} {lease.TimeToLive.Ticks}")])
+        {
+            var reply = await SendAsync(new GrantLease(lease.TimeToLive) { Id = id });
+            if (reply.Store is not StoreRefusal { Fault: StoreFault.LeaseExists })
+            {
+                return (reply, id);
+            }
+
+            reply = await SendAsync(new GetLease(id) { Mode = ReadMode.Log });
+            if (reply.Store is LeaseResult found
+                && (acceptsAnyTimeToLive || AreEqual(found.TimeToLive, lease.TimeToLive)))
+            {
+                return (await SendAsync(new RenewLeases([id])), id);
+            }
+
+            if (reply.Store is not (LeaseResult or StoreRefusal { Fault: StoreFault.Denied }))
+            {
+                return (reply, id);
+            }
+        }
+
+        var error = $"the cluster has another lease with the ID {lease.Id:x}; change that ID in the file";
+        return (Replies.Failed(error), lease.Id);
     }
 
     private Task<Reply> SendAsync(StoreCommand command) =>

@@ -115,7 +115,10 @@ internal sealed class ReplicaBackup(
     private async Task<int> SaveAsync(JournalReplay replay, bool isStopped)
     {
         var entries = replay.Entries().Select(entry =>
-            new ExportedKey(entry.Key, entry.Value, new SavedLease(entry.Lease, replay.TimeToLiveOf(entry.Lease))));
+            new ExportedKey(entry.Key, entry.Value, new SavedLease(entry.Lease, replay.TimeToLiveOf(entry.Lease)))
+            {
+                CreateRevision = entry.Lease == 0 ? 0 : replay.CreateRevisionOf(entry.Key),
+            });
         ExportSummary summary;
         try
         {

@@ -1,6 +1,8 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Node.Backups;
+using Paxi.Node.Common;
 using Paxi.Node.Export;
 using Paxi.Node.HttpCommon;
 
@@ -20,8 +22,8 @@ internal sealed class RestorePreparation(
 {
     private ClusterFloors? _floors;
 
-    /// <summary>Whether <see cref="BeforeImportAsync"/> has found a new, empty cluster, as for a restore.</summary>
-    public bool IsIntoNewCluster { get; private set; }
+    /// <summary>Whether it is a restore, or an import into a new, empty cluster.</summary>
+    private bool _isIntoNewCluster;
 
     /// <summary>When the backup ended, in microseconds since 1970; null if the file does not say.</summary>
     private long? SavedAt => summary.Origin?.Time;
@@ -56,6 +58,42 @@ internal sealed class RestorePreparation(
             throw Failed($"the file has no TTL for {BackupFile.Keys(summary.WithoutTimeToLive)} with a lease; "
                 + "choose their TTL with --ttl, such as --ttl 30d");
         }
+
+        if (protocol.HasTotalOrder)
+        {
+            CheckSharedLeases();
+        }
+        else
+        {
+            CheckLeasesOfSingleKeys(summary.WithoutTimeToLive > 0 ? timeToLive : null);
+        }
+
+        if (needs.Locks.WithUnknownLeader.ToList() is [var election, ..] all)
+        {
+            var others = all.Count > 1 ? $" and {all.Count - 1} more" : "";
+            Warn($"The file does not show the leader of the election {Shown(election)}{others}. "
+                + "Such an election stays held for one TTL, by a leader with an empty value.");
+        }
+    }
+
+    /// <param name="floor">The result of <see cref="BeforeRestoreAsync"/> or <see cref="BeforeImportAsync"/>.</param>
+    /// <param name="timeToLive">As for <see cref="CheckFile"/>.</param>
+    /// <exception cref="PaxiFailedException">The cluster has not answered.</exception>
+    public async Task<HolderImport> CreateHolderImportAsync(
+        StoreCall call, LockFloor? floor, TimeSpan? timeToLive, CancellationToken cancellation)
+    {
+        var leases = new LeaseImport(call, protocol.HasTotalOrder, timeToLive, cancellation);
+        var locks = new LockImport(
+            command => RepeatedWrite.SendAsync(
+                () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation),
+            floor);
+        return new(needs.Locks, leases, locks, floor)
+        {
+            ConvertsRecords = protocol.HasTotalOrder && needs.Locks.HasHeldRecords
+                && !await ClusterProtocol.HasRevisionsOffAsync(call, cluster, cancellation),
+            IsClusterInUse = !_isIntoNewCluster,
+            SavedRevision = summary.Revision,
+        };
     }
 
     /// <summary>Checks the quota, reports a different placement, and raises the revisions and fencing tokens.</summary>
@@ -64,6 +102,7 @@ internal sealed class RestorePreparation(
     public async Task<LockFloor?> BeforeRestoreAsync(
         StoreCall call, SavedPlacement? placement, CancellationToken cancellation)
     {
+        _isIntoNewCluster = true;
         await CheckQuotaAsync(cancellation);
         _floors = await ReadFloorsAsync(cancellation);
         placement?.ReportDifferences(context.Error, _floors?.Newest?.Placement?.ToPlacement());
@@ -92,7 +131,6 @@ internal sealed class RestorePreparation(
                 : await CompareFloorsAsync(call, cancellation);
             if (isNew)
             {
-                IsIntoNewCluster = true;
                 return await BeforeRestoreAsync(call, placement: null, cancellation);
             }
 
@@ -158,6 +196,40 @@ internal sealed class RestorePreparation(
     }
 
     private static PaxiFailedException Failed(string error) => new(Replies.Failed(error));
+
+    private static string Shown(string name) => ValueText.Show(KeyEncoding.GetBytes(name), 80);
+
+    private void CheckSharedLeases()
+    {
+        if (needs.MostKeysOfOneLease > StoreLimits.LeaseKeys)
+        {
+            throw Failed($"a lease has at most {StoreLimits.LeaseKeys} keys, and one in the file has "
+                + $"{needs.MostKeysOfOneLease}; remove \"lease\" from their lines to give each key its own TTL");
+        }
+    }
+
+    private void CheckLeasesOfSingleKeys(TimeSpan? assumed)
+    {
+        var longest = assumed > needs.LongestTimeToLive ? assumed.Value : needs.LongestTimeToLive;
+        var limit = KeyLeases.TimeToLiveOf(KeyLeases.NewId(StoreLimits.MaxTimeToLive, random: 0));
+        if (longest > limit)
+        {
+            throw Failed($"the protocol has no total order, so a TTL is at most {limit.TotalSeconds:F0} seconds, and "
+                + $"a key would get {longest.TotalSeconds:F0}; use a cluster of paxos, or a shorter TTL");
+        }
+
+        if (needs.Locks.TooLargeForRecord is { } name)
+        {
+            throw Failed($"the protocol has no total order, and the name or the value of the lock {Shown(name)} is too "
+                + "long for it; use a cluster of paxos, or a file in which that lock is not held");
+        }
+
+        if (needs.SharedLeases > 0)
+        {
+            Warn($"The protocol has no total order, so keys cannot share a lease, as they do in {needs.SharedLeases} "
+                + "of the file's leases. Each key gets its own lease with the same TTL, and expires on its own.");
+        }
+    }
 
     private void Warn(string warning) => context.Error.WriteLine($"warning: {warning}");
 

@@ -44,6 +44,10 @@ internal sealed class WriteWindow(long keysInFile, Func<ExportedKey[], IEnumerab
     /// <summary>How many keys are known to be written or skipped.</summary>
     public long Done { get; private set; }
 
+    /// <inheritdoc cref="WriteAsync(IEnumerable{ExportedKey})"/>
+    public async Task<Reply?> WriteAsync(ExportSource source) =>
+        await WriteAsync(source.Entries()) ?? await WriteAsync(source.Waiters());
+
     /// <summary>Starts no batch after a write has not succeeded, and always waits for those in flight.</summary>
     /// <returns>Null if all writes succeeded. An unknown outcome takes precedence over a failure.</returns>
     public async Task<Reply?> WriteAsync(IEnumerable<ExportedKey> entries)
