@@ -90,21 +90,22 @@ public sealed class HolderImportTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("akka/leases/job", 1)]
-    [InlineData("shop/job", 0x10cc000000000001)]
-    public async Task An_Akka_lease_keeps_its_owner_in_both_layouts(string name, long holder)
+    [InlineData("akka/leases/job", 1, "ann")]
+    [InlineData("own/job", 0x10cc000000000001, "ann")]
+    [InlineData("own/shop-shard-cart-7", 1, "shop@west:4401")]
+    public async Task An_Akka_lease_keeps_its_owner_in_both_layouts(string name, long holder, string owner)
     {
         await using (var ordered = await StartAsync("paxos"))
         {
-            await RunAsync("restore", FileWith(0, Record(name, holder)));
-            Assert.Equal("ann", await ordered.Client.GetStringAsync(name));
+            await RunAsync("restore", FileWith(0, Record(name, holder, owner)));
+            Assert.Equal(owner, await ordered.Client.GetStringAsync(name));
             Assert.NotEqual(0, (await ordered.Client.GetEntryAsync(name))!.Lease);
         }
 
         await using var replica = await StartAsync("m2paxos");
-        await RunAsync("import", FileWith(9, $$"""{"key":"{{name}}","value":"ann","lease":"{{LockLease}}1"}"""));
+        await RunAsync("import", FileWith(9, $$"""{"key":"{{name}}","value":"{{owner}}","lease":"{{LockLease}}1"}"""));
 
-        await AssertLeadsAsync("ann", name);
+        await AssertLeadsAsync(owner, name);
     }
 
     [Fact]
@@ -170,9 +171,9 @@ public sealed class HolderImportTests : CommandLineSpec
         $$"""{"key":"job/{{lease}}","value":"{{value}}","lease":"{{lease}}","ttl":{{seconds}}"""
         + (created == 0 ? "}" : $$""","create_revision":{{created}}}""");
 
-    private static string Record(string name, long holder)
+    private static string Record(string name, long holder, string value = "ann")
     {
-        var record = new LockRecord(9, IsHeld: true, holder, 1, s_long.TimeToLive, 0, 1, "ann"u8.ToArray());
+        var record = new LockRecord(9, IsHeld: true, holder, 1, s_long.TimeToLive, 0, 1, Encoding.UTF8.GetBytes(value));
         return $$"""{"key":"{{name}}/.lock/state","value":"{{Encoding.UTF8.GetString(record.ToBytes())}}"}""";
     }
 

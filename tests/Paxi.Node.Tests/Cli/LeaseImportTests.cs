@@ -158,16 +158,15 @@ public sealed class LeaseImportTests : CommandLineSpec
     }
 
     [Theory]
-    [InlineData("m2paxos", 1, 600_000_000, "", "a TTL is at most 536870911 seconds")]
-    [InlineData("m2paxos", 1, null, "--ttl 600000000", "a TTL is at most 536870911 seconds")]
-    [InlineData("paxos", StoreLimits.LeaseKeys + 1, 60, "", "a lease has at most 25000 keys")]
+    [InlineData("m2paxos", 1, 600_000_000, "a TTL is at most 536870911 seconds")]
+    [InlineData("paxos", StoreLimits.LeaseKeys + 1, 60, "a lease has at most 25000 keys")]
     public async Task A_lease_beyond_the_limits_of_the_protocol_is_refused_before_any_write(
-        string algorithm, int keys, int? seconds, string option, string error)
+        string algorithm, int keys, int seconds, string error)
     {
         await using var replica = await StartAsync(algorithm);
         var leased = Enumerable.Range(0, keys).Select(n => Line($"k{n}", "1f", seconds));
 
-        var ran = await RunAsync($"import {FileWith(0, ["""{"key":"a","value":"v"}""", .. leased])} {option}");
+        var ran = await RunAsync("import", FileWith(0, ["""{"key":"a","value":"v"}""", .. leased]));
 
         Assert.Matches($"^1 .*{error}", $"{ran.Status} {ran.Error}");
         Assert.Null(await replica.Client.GetStringAsync("a"));

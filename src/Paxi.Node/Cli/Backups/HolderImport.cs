@@ -1,3 +1,4 @@
+using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
@@ -50,6 +51,21 @@ internal sealed class HolderImport(SavedLocks saved, LeaseImport leases, LockImp
     /// <summary>The ID depends only on the fence, so that a repeated restore finds the key.</summary>
     private static ExportedKey QueueKey(string name, long fence, byte[] value, TimeSpan timeToLive) =>
         new($"{name}/{LockWrites.AcquisitionId(fence):x}", value, new(LeaseManager.NewLockId(), timeToLive));
+
+    /// <summary>
+    /// For a lease with another prefix than the default. It marks the ID of its holder, unless an earlier release or a
+    /// restore wrote it. Akka.Cluster names its leases <c>SYSTEM-...</c>, and their owners <c>SYSTEM@HOST:PORT</c>.
+    /// </summary>
+    private static bool MayBeAkkaLease(string name, LockRecord record)
+    {
+        if (LockWrites.IsLockLease(record.Holder))
+        {
+            return true;
+        }
+
+        return Encoding.UTF8.GetString(record.Value.Span).Split('@', 2) is [{ Length: > 0 } system, var address]
+            && address.Contains(':') && name.Contains(system + '-', StringComparison.Ordinal);
+    }
 
     private static async Task<Reply> InTurnAsync(Task<Reply> first, Func<Task<Reply>> second)
     {
@@ -133,8 +149,7 @@ internal sealed class HolderImport(SavedLocks saved, LeaseImport leases, LockImp
             return leases.AddAsync(queued with { Key = name });
         }
 
-        // An Akka lease with another prefix marks its holder. The ID of any other holder can look the same by chance.
-        return LockWrites.IsLockLease(record.Holder)
+        return MayBeAkkaLease(name, record)
             ? InTurnAsync(leases.AddAsync(queued), () => leases.AddAsync(queued with { Key = name }))
             : leases.AddAsync(queued);
     }

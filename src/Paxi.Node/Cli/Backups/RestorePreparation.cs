@@ -65,7 +65,7 @@ internal sealed class RestorePreparation(
         }
         else
         {
-            CheckLeasesOfSingleKeys(summary.WithoutTimeToLive > 0 ? timeToLive : null);
+            CheckLeasesOfSingleKeys();
         }
 
         if (needs.Locks.WithUnknownLeader.ToList() is [var election, ..] all)
@@ -208,9 +208,9 @@ internal sealed class RestorePreparation(
         }
     }
 
-    private void CheckLeasesOfSingleKeys(TimeSpan? assumed)
+    private void CheckLeasesOfSingleKeys()
     {
-        var longest = assumed > needs.LongestTimeToLive ? assumed.Value : needs.LongestTimeToLive;
+        var longest = needs.LongestTimeToLive;
         var limit = KeyLeases.TimeToLiveOf(KeyLeases.NewId(StoreLimits.MaxTimeToLive, random: 0));
         if (longest > limit)
         {
