@@ -1,4 +1,6 @@
+using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Paxi.Actors.Journal;
 using Paxi.Tests;
@@ -8,6 +10,11 @@ namespace Paxi.Node.Tests;
 
 public sealed class ReplacedFileTests
 {
+    /// <summary>The version, and then user::rw-, user:1234:r--, group::---, mask::r-- and other::---.</summary>
+    private static readonly byte[] OneMoreReader = Convert.FromHexString(
+        "02000000" + "01000600FFFFFFFF" + "02000400D2040000" + "04000000FFFFFFFF" + "10000400FFFFFFFF"
+        + "20000000FFFFFFFF");
+
     [Theory]
     [InlineData("")]
     [InlineData("earlier")]
@@ -65,6 +72,50 @@ public sealed class ReplacedFileTests
     }
 
     [LinuxFact]
+    [SupportedOSPlatform("linux")]
+    public void A_value_keeps_the_ACL_of_the_previous_file()
+    {
+        var path = Path.GetTempFileName();
+        try
+        {
+            SetAcl(path, "system.posix_acl_access");
+
+            ReplacedFile.WriteText(path, "new");
+
+            Assert.True(PosixAcl.TryRead(path, out var acl));
+            Assert.Equal(OneMoreReader, acl);
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+
+    [LinuxFact]
+    [SupportedOSPlatform("linux")]
+    public void A_value_does_not_gain_the_default_ACL_of_its_directory()
+    {
+        const UnixFileMode Shared = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
+        var directory = Directory.CreateTempSubdirectory("paxi-acl-");
+        try
+        {
+            var path = Path.Combine(directory.FullName, "key");
+            File.WriteAllText(path, "old");
+            File.SetUnixFileMode(path, Shared);
+            SetAcl(directory.FullName, "system.posix_acl_default");
+
+            ReplacedFile.WriteText(path, "new");
+
+            Assert.True(PosixAcl.TryRead(path, out var acl));
+            Assert.Equal((0, Shared), (acl.Length, File.GetUnixFileMode(path)));
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
+
+    [LinuxFact]
     public void A_relative_link_starts_in_the_directory_that_contains_it()
     {
         var root = Directory.CreateTempSubdirectory("paxi-links-");
@@ -117,4 +168,12 @@ public sealed class ReplacedFileTests
         Assert.Throws<IOException>(() => FileSync.Flush(closed));
         ReplacedFile.WriteText("/dev/null", "text");
     }
+
+    private static void SetAcl(string path, string attribute) => Assert.Equal(0, SetAttribute(
+        Encoding.UTF8.GetBytes(path + '\0'), Encoding.UTF8.GetBytes(attribute + '\0'), OneMoreReader,
+        (nuint)OneMoreReader.Length, 0));
+
+    [DllImport("libc", EntryPoint = "setxattr")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int SetAttribute(byte[] path, byte[] name, byte[] value, nuint size, int flags);
 }

@@ -9,6 +9,7 @@ namespace Paxi.Actors.Journal;
 [UnsupportedOSPlatform("windows")]
 internal static class FilePermissions
 {
+    private const UnixFileMode OfUser = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode OfGroup = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute;
     private const UnixFileMode Special = UnixFileMode.SetUser | UnixFileMode.SetGroup | UnixFileMode.StickyBit;
 
@@ -26,10 +27,9 @@ internal static class FilePermissions
     {
         var mode = File.GetUnixFileMode(from) & ~Special;
 
-        // The permissions of one group must not pass to another.
-        if (OperatingSystem.IsLinux() && !TryCopyOwner(from, to))
+        if (OperatingSystem.IsLinux())
         {
-            mode &= ~OfGroup;
+            mode &= CopyOwnerAndAcl(from, to, mode);
         }
 
         // Some file systems have one mode for all files, and refuse to set it.
@@ -37,6 +37,31 @@ internal static class FilePermissions
         {
             File.SetUnixFileMode(to, mode);
         }
+    }
+
+    /// <returns>The bits of the mode that give nobody more access to the new file than to the previous one.</returns>
+    private static UnixFileMode CopyOwnerAndAcl(string from, SafeFileHandle to, UnixFileMode mode)
+    {
+        var hasGroup = TryCopyOwner(from, to);
+        if (!PosixAcl.TryRead(from, out var acl))
+        {
+            return OfUser;
+        }
+
+        // An ACL has an entry for the file's group, whose permissions must not pass to another group.
+        if (acl.Length > 0 && !hasGroup)
+        {
+            return OfUser;
+        }
+
+        // With an ACL, the group bits are its mask. They would also enable an ACL that came from the directory.
+        if (!PosixAcl.TryWrite(to, acl))
+        {
+            return OfUser;
+        }
+
+        // The members of a group that was not copied count as others.
+        return hasGroup ? mode : OfUser | (UnixFileMode)((int)(mode & OfGroup) >> 3);
     }
 
     /// <returns>Whether the group was copied. Only root can also copy another user.</returns>

@@ -68,6 +68,8 @@ internal sealed class ReplacedFile : IDisposable
     /// <summary>It has no buffer.</summary>
     public Stream Stream => Open();
 
+    private bool Inherits => _readers != FileReaders.Owner && File.Exists(_path);
+
     public static void Write(string path, Action<Stream> write, FileReaders readers = FileReaders.PreviousOrDefault)
     {
         using var file = new ReplacedFile(path, readers);
@@ -94,11 +96,22 @@ internal sealed class ReplacedFile : IDisposable
         var stream = Open();
         FileSync.Flush(stream);
         stream.Dispose();
-        if (_draft is not null)
+        if (_draft is null)
+        {
+            return;
+        }
+
+        if (OperatingSystem.IsWindows() && Inherits)
+        {
+            // Unlike a move, this keeps the ACL of the previous file.
+            File.Replace(_draft, _path, destinationBackupFileName: null);
+        }
+        else
         {
             File.Move(_draft, _path, overwrite: true);
-            DirectorySync.One(Path.GetDirectoryName(_path)!);
         }
+
+        DirectorySync.One(Path.GetDirectoryName(_path)!);
     }
 
     public void Dispose()
@@ -127,7 +140,7 @@ internal sealed class ReplacedFile : IDisposable
         }
 
         var options = Options(FileMode.CreateNew);
-        var inherits = _readers != FileReaders.Owner && File.Exists(_path);
+        var inherits = Inherits;
         if (!OperatingSystem.IsWindows() && (inherits || _readers != FileReaders.PreviousOrDefault))
         {
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
