@@ -16,14 +16,6 @@ internal sealed class SessionThrottle
     private double _credit = Burst;
     private TimeSpan _creditedAt;
 
-    /// <summary>
-    /// The highest session ID for a user who is limited to some keys. An eviction permanently raises the lowest allowed
-    /// ID (the floor), so a very high ID would leave none. The ceiling is above every clock-based ID, and rises by the
-    /// range of new IDs every nine minutes, so a floor that reaches it only delays other limited users.
-    /// </summary>
-    public static ulong Ceiling(DateTimeOffset now) =>
-        (1UL << 63) + ((ulong)Math.Clamp(now.ToUnixTimeSeconds(), 0, 4_000_000_000) << 31);
-
     /// <summary>Whether the user may use this session now.</summary>
     /// <param name="now">The monotonic clock.</param>
     public bool Admits(ulong session, TimeSpan now)

@@ -152,13 +152,35 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
         Assert.NotNull(api.Sent.OfType<GrantLease>().Single().LeaseScope);
     }
 
-    [Fact]
-    public void A_user_with_a_prefix_cannot_use_up_the_session_ids()
+    [Theory]
+    [InlineData("tenant")]
+    [InlineData("admin")]
+    public void No_user_can_use_up_the_session_ids(string user)
     {
-        var access = RemoteAccess.Of(store.Cluster[1].System);
-        var tenant = store.Cluster.Settings.Access.Identify("tenant", null)!;
-        Assert.False(access.AdmitsSession(tenant, ulong.MaxValue - (1UL << 50)));
-        Assert.True(access.AdmitsSession(tenant, SessionIds.Choose(DateTimeOffset.MaxValue, new Random(1))));
+        var system = store.Cluster[1].System;
+        var caller = store.Cluster.Settings.Access.Identify(user, null);
+        var filter = new ClientFilter(system, RemoteAccess.Of(system), caller, "peer", null);
+
+        Assert.False(Opens(ulong.MaxValue - (1UL << 50)));
+        Assert.True(Opens(SessionIds.Choose(DateTimeOffset.MaxValue, new Random(1))));
+
+        bool Opens(ulong session)
+        {
+            var open = new ClientRequests(session, 1, ReadMode.Log, BatchWriter.Block(session, 1, [(1, default)]));
+            var serializer = system.Serialization.FindSerializerFor(open);
+            var payload = new AkkaPayload(serializer.ToBinary(open), serializer.Identifier, "Q");
+            return filter.Check(new AkkaMessage("akka.tcp://paxi@host:1/user/links", payload, "")).Passed is not null;
+        }
+    }
+
+    [Fact]
+    public void The_floor_that_a_user_with_a_prefix_can_cause_leaves_session_ids_for_other_users()
+    {
+        var (rules, now) = (store.Cluster.Settings.Access, DateTimeOffset.UnixEpoch.AddYears(60));
+        var floor = SessionCeiling.Of(rules.Identify("tenant", null)!, now) + 1;
+        var ceiling = SessionCeiling.Of(rules.Identify("admin", null)!, now);
+
+        Assert.InRange(SessionIds.Choose(now, new Random(1), floor), floor, ceiling);
     }
 
     private static void AssertNone(List<string> differences) =>

@@ -218,6 +218,11 @@ internal sealed partial class ClientFilter(
             throw new WireFormatException("commands of a session that is not its own");
         }
 
+        if (caller is not null && access.IsAboveCeiling(caller, requests.Session))
+        {
+            return (null, Defer(requests, $"{caller.Name} uses too high a session ID"));
+        }
+
         if (_commands.AllowsAll(block))
         {
             return (payload, null);
@@ -231,9 +236,7 @@ internal sealed partial class ClientFilter(
 
         if (caller is not null && !access.AdmitsSession(caller, requests.Session))
         {
-            access.Refused.Report(peer, $"{caller.Name} opens sessions too fast, or with too high an ID", "limit");
-            return (null,
-                Encode(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Overloaded, null)));
+            return (null, Defer(requests, $"{caller.Name} opens sessions too fast"));
         }
 
         var denied = new List<(long Sequence, Denial Denial)>();
@@ -242,6 +245,13 @@ internal sealed partial class ClientFilter(
                 ? null
                 : Encode(requests with { Block = BatchWriter.Block(block.Session, block.Lowest, kept) }),
             denied.Count == 0 ? null : Deny(requests.Session, denied));
+    }
+
+    /// <summary>Refuses requests that exceed a limit, in a way that lets the client send them again.</summary>
+    private AkkaPayload Defer(ClientRequests requests, string reason)
+    {
+        access.Refused.Report(peer, reason, "limit");
+        return Encode(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Overloaded, null));
     }
 
     private AkkaPayload Deny(ulong session, List<(long Sequence, Denial Denial)> denied)

@@ -69,9 +69,15 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// <param name="assignsSessions">Whether the replica assigns session IDs, and so has no floor for them.</param>
     public static void Attach(ActorSystem system, Func<IStateMachine> machine, bool hasTotalOrder, bool assignsSessions)
     {
-        if (Find(system) is { Control.IsOn: true } access)
+        if (Find(system) is not { } access)
         {
-            (access.HasTotalOrder, access._assignsSessions) = (hasTotalOrder, assignsSessions);
+            return;
+        }
+
+        access._assignsSessions = assignsSessions;
+        if (access.Control.IsOn)
+        {
+            access.HasTotalOrder = hasTotalOrder;
             access._machine = machine();
         }
     }
@@ -88,8 +94,11 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
 
     /// <inheritdoc cref="SessionThrottle.Admits"/>
     public bool AdmitsSession(Caller caller, ulong session) => !caller.HasKeyGrants
-        || ((_assignsSessions || session <= SessionThrottle.Ceiling(system.Scheduler.Now))
-            && _sessions.GetOrAdd(caller.Name, static _ => new()).Admits(session, system.Clock().MonotonicClock));
+        || _sessions.GetOrAdd(caller.Name, static _ => new()).Admits(session, system.Clock().MonotonicClock);
+
+    /// <summary>Whether the session ID is above the caller's <see cref="SessionCeiling"/>.</summary>
+    public bool IsAboveCeiling(Caller caller, ulong session) => session > SessionIds.AssignedIdBit
+        && !_assignsSessions && session > SessionCeiling.Of(caller, system.Scheduler.Now);
 
     /// <param name="fault">Why the attempt failed, or null if it succeeded.</param>
     public void NoteDialled(Address peer, string? fault) => _unreached = fault is not null
