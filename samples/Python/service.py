@@ -72,6 +72,15 @@ def events(response):
             fields = {}
 
 
+def now():
+    """Seconds on a monotonic clock that keeps running while the machine is suspended, as a lock's TTL does."""
+    if sys.platform == "linux":
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
+    if sys.platform == "darwin":
+        return time.clock_gettime(time.CLOCK_MONOTONIC_RAW)
+    return time.monotonic()
+
+
 def report(text):
     sys.stdout.write(text + "\n")
     sys.stdout.flush()
@@ -89,7 +98,7 @@ class Service:
 
     def is_leader(self):
         """Call this before each action that only the leader may take."""
-        return time.monotonic() < self.valid_until
+        return now() < self.valid_until
 
     def register(self, paxi):
         """Keeps this instance's key alive. It returns if the key has expired, and is then called again."""
@@ -134,7 +143,7 @@ class Service:
             report(f"elected with fence {lock['fence']}")
 
         handle = {"Paxi-Lock": self.lock["handle"]}
-        sent_at = time.monotonic()
+        sent_at = now()
         status, renewed = paxi.call("PUT", "lock", ELECTION, headers=handle, accept=[410])
         if status == 410:
             self.lock, self.valid_until = None, 0
