@@ -82,8 +82,14 @@ internal sealed class WaitingPorts(PaxiSettings settings, ReplicaAddress self)
         var security = RestSecurity.Of(settings, access, self, static _ => { });
         RestServer.Configure(builder, PortCheck.RestEndPoint(address), security);
         var http = builder.Build();
+        var browsers = BrowserGuard.Of(settings);
         http.Run(context =>
         {
+            if (!access.IsOn && browsers.RefuseHost(context.Request) is { } rebound)
+            {
+                return Answers.TextAsync(context, StatusCodes.Status403Forbidden, rebound);
+            }
+
             // The reason names other nodes, which a cluster with users does not show to every caller.
             context.Response.Headers.Connection = "close";
             context.Response.Headers[DiscoveryClient.WaitingHeader] = "true";

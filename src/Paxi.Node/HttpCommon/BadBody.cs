@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Paxi.Node.HttpCommon;
 
-/// <summary>The response to a request body that Kestrel cannot read because it is malformed or too slow.</summary>
+/// <summary>The response to a request body that is malformed, too slow, or in an unsupported form.</summary>
 internal sealed record BadBody(int Status, string Reason)
 {
     private const string Malformed = "the request body does not match its headers";

@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Net.Http.Headers;
 using Paxi.Actors.Configuration;
 
 namespace Paxi.Node.HttpCommon;
@@ -15,7 +16,10 @@ namespace Paxi.Node.HttpCommon;
 /// <item>
 /// Host names: a request without credentials is refused under a name that is not the replica's own. Under such a name,
 /// a page can appear to be same-origin: its author points the name first to their own server and then to the replica
-/// (DNS rebinding). That does not work with HTTPS.
+/// (DNS rebinding). That does not work with HTTPS. Such a page can replace the user agent and add the headers of a
+/// proxy, and its GET has no origin. So the rule applies to every caller at a loopback address, and to every GET that
+/// administers. Elsewhere, programs use the names of services and load balancers, so it applies only to requests with a
+/// header that browsers send.
 /// </item>
 /// <item>
 /// Members and faults: a browser's GET is always refused. A POST is refused from a cross-site page, or under a name
@@ -37,6 +41,7 @@ namespace Paxi.Node.HttpCommon;
 internal sealed class BrowserGuard(IEnumerable<string> names)
 {
     private const string Site = "Sec-Fetch-Site";
+    private const string Mode = "Sec-Fetch-Mode";
 
     /// <summary>The content types that a form or a script can send without a preflight request.</summary>
     private static readonly string[] SimpleContentTypes =
@@ -52,10 +57,11 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
             "application/expect-ct-report+json",
         ];
 
-    private readonly HashSet<string> _names = new(names, StringComparer.OrdinalIgnoreCase);
+    private readonly HashSet<string> _names =
+        new(names.Select(static name => name.TrimEnd('.')), StringComparer.OrdinalIgnoreCase);
 
     public static BrowserGuard Of(PaxiSettings settings) => new(settings.Replicas
-        .SelectMany(static replica => new[] { replica.Remote.Host, replica.Rest?.Host, replica.Etcd?.Host })
+        .SelectMany(static replica => new[] { replica.Remote.Host, replica.Rest?.IdnHost, replica.Etcd?.IdnHost })
         .OfType<string>());
 
     /// <summary>Why this request may not change the members or inject faults; null if it may.</summary>
@@ -73,15 +79,17 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
         }
 
         return IsForeignPage(request) ? "a page of another site cannot make changes; use paxi or curl"
-            : IsKnown(request.Host.Host) || IsOwnPageOverHttps(request) ? null
+            : IsKnown(HostOf(request)) || IsOwnPageOverHttps(request) ? null
             : "a browser cannot make changes through a host name that is not in the configuration; "
                 + "use the replica's address, paxi or curl";
     }
 
     /// <summary>Why a request without credentials may come from DNS rebinding; null if it cannot.</summary>
-    public string? RefuseHost(HttpRequest request)
+    /// <param name="administers">Whether the request changes the cluster, or reads a journal.</param>
+    public string? RefuseHost(HttpRequest request, bool administers = false)
     {
-        if (!IsBrowser(request) || IsKnown(request.Host.Host) || request.IsHttps || IsOwnPageOverHttps(request))
+        var host = HostOf(request);
+        if (IsKnown(host) || request.IsHttps || IsOwnPageOverHttps(request))
         {
             return null;
         }
@@ -92,8 +100,10 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
             return null;
         }
 
-        return "a browser cannot use a host name that is not in the configuration without credentials; "
-            + "use the replica's address, HTTPS or a token";
+        return MayBeFromPage(request, administers)
+            ? "a request without credentials cannot use a host name that is not in the configuration, because a web "
+                + "page could send it; use the replica's address, HTTPS or a token, or let your proxy replace Host"
+            : null;
     }
 
     /// <summary>Why this POST may not write; null when it may.</summary>
@@ -102,6 +112,43 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
         || (IsBrowser(request) && IsOneOf(Reports, request.ContentType))
         ? "a page of another site cannot write; use paxi or curl, or a proxy that allows the site to PUT"
         : null;
+
+    private static bool MayBeFromPage(HttpRequest request, bool administers)
+    {
+        if (IsBrowser(request))
+        {
+            return true;
+        }
+
+        // Browsers use HTTP/2 only with TLS.
+        if (HttpProtocol.IsHttp2(request.Protocol))
+        {
+            return false;
+        }
+
+        if (request.HttpContext.Connection.LocalIpAddress is { } own && IsLoopback(own))
+        {
+            return true;
+        }
+
+        // With any other method, a browser adds the origin.
+        if (!Answers.IsGetOrHead(request.Method))
+        {
+            return false;
+        }
+
+        // A page can change the language, but not omit it. Node.js also sends one, with a header that no page can set.
+        return administers
+            || (request.Headers.ContainsKey(HeaderNames.AcceptLanguage) && !request.Headers.ContainsKey(Mode));
+    }
+
+    /// <summary>A port on all addresses sees those of IPv4 in their IPv6 form.</summary>
+    private static bool IsLoopback(IPAddress address) =>
+        IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+
+    /// <summary>Unlike <see cref="HttpRequest.Host"/>, it does not decode Punycode, which can fail.</summary>
+    private static string HostOf(HttpRequest request) =>
+        new HostString(request.Headers.Host.ToString()).Host.TrimEnd('.');
 
     private static bool IsBrowser(HttpRequest request) =>
         request.Headers.ContainsKey(Site)
@@ -132,16 +179,23 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
 
     private static bool IsSimpleRequest(HttpRequest request) =>
         string.IsNullOrWhiteSpace(request.ContentType) || IsOneOf(SimpleContentTypes, request.ContentType)
-        || request.Headers["Sec-Fetch-Mode"].ToString() is not ("" or "cors");
+        || request.Headers[Mode].ToString() is not ("" or "cors");
 
     private static bool IsOneOf(string[] types, string? type) =>
         type is not null && types.Contains(type.Split(';', ',')[0].Trim(), StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>
-    /// Neither an IP address nor a name without a dot can be rebound, because no public DNS server answers for them.
-    /// </summary>
-    private bool IsKnown(string host) =>
-        !host.Contains('.', StringComparison.Ordinal)
-        || IPAddress.TryParse(host.Trim('[', ']'), out _)
-        || _names.Contains(host);
+    private bool IsKnown(string host) => _names.Contains(host) || !IsInPublicDns(host);
+
+    /// <summary>Only a name for which a public DNS server can answer can be rebound.</summary>
+    private static bool IsInPublicDns(string host)
+    {
+        if (!host.Contains('.', StringComparison.Ordinal) || IPAddress.IsValid(host.AsSpan().Trim("[]")))
+        {
+            return false;
+        }
+
+        // These domains are reserved. A container reaches its machine as host.docker.internal.
+        return !host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
+            && !host.EndsWith(".internal", StringComparison.OrdinalIgnoreCase);
+    }
 }

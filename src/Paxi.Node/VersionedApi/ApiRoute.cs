@@ -11,10 +11,7 @@ internal sealed record ApiRoute(
 {
     /// <summary>A write must not ignore any of these headers.</summary>
     public static readonly string[] WriteModifiers =
-    [
-        HeaderNames.IfMatch, HeaderNames.IfNoneMatch, HeaderNames.IfUnmodifiedSince, HeaderNames.ContentRange,
-        HandleText.Header,
-    ];
+        [HeaderNames.IfMatch, HeaderNames.IfNoneMatch, HeaderNames.IfUnmodifiedSince, HandleText.Header];
 
     private readonly string _prefix = Template[1..].Split('{')[0];
 

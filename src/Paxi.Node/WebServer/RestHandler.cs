@@ -155,14 +155,16 @@ internal sealed class RestHandler(
             return remote;
         }
 
-        if (route is Route.Fault or Route.PageFault or Route.ChangeMembers or Route.ChangeQuota or Route.Journal)
+        var administers =
+            route is Route.Fault or Route.PageFault or Route.ChangeMembers or Route.ChangeQuota or Route.Journal;
+        if (administers && browserGuard.RefuseChange(request) is { } fromPage)
         {
-            return browserGuard.RefuseChange(request);
+            return fromPage;
         }
 
         // A page that rebinds its name has no credentials. The live page must load before it can ask for them.
         var isAnonymous = caller is null || (caller.Name == Caller.AnonymousName && route != Route.Page);
-        if (isAnonymous && browserGuard.RefuseHost(request) is { } rebound)
+        if (isAnonymous && browserGuard.RefuseHost(request, administers) is { } rebound)
         {
             return rebound;
         }
@@ -172,8 +174,17 @@ internal sealed class RestHandler(
 
     private Task ServeAsync(HttpContext context, RestPath path, Route route, KeyValueEndpoint keys, Caller? caller)
     {
-        var refusal = WhyForbidden(context, route, caller);
-        return refusal is not null ? Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal) : route switch
+        if (WhyForbidden(context, route, caller) is { } refusal)
+        {
+            return Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal);
+        }
+
+        if (RequestModifiers.Refuse(context) is { } unsupported)
+        {
+            return Answers.TextAsync(context, unsupported.Status, unsupported.Reason);
+        }
+
+        return route switch
         {
             Route.Key or Route.Json when Array.Find(ApiHeaders, context.Request.Headers.ContainsKey) is { } header =>
                 Answers.TextAsync(context, StatusCodes.Status400BadRequest,

@@ -156,6 +156,27 @@ public sealed class JsonGatewayTests(EtcdNode node)
     }
 
     [Fact]
+    public async Task A_fragment_of_a_body_is_refused()
+    {
+        var request = node.Post("/v3/kv/put", "{'key':'cGFydA=='}");
+        request.Content!.Headers.Add("Content-Range", "bytes 0-17/40");
+
+        Assert.Equal(HttpStatusCode.BadRequest, (await node.SendAsync(request)).Code);
+        Assert.Null((await node.CallAsync("kv/range", "{'key':'cGFydA=='}"))["kvs"]);
+    }
+
+    [Theory]
+    [InlineData("/v3/kv/range", "{'key':'YQ=='}", "app-token")]
+    [InlineData("/v3/auth/authenticate", "{'name':'app','password':'app-token'}", null)]
+    public async Task With_credentials_any_host_name_works(string path, string json, string? token)
+    {
+        var request = node.Post(path, json, token);
+        request.Headers.Host = "alias.example";
+
+        Assert.Equal(HttpStatusCode.OK, (await node.SendAsync(request)).Code);
+    }
+
+    [Fact]
     public async Task A_user_logs_in_and_lists_the_members()
     {
         var login = node.Post("/v3/auth/authenticate", "{'name':'app','password':'app-token'}", token: null);

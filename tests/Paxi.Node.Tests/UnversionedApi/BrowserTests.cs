@@ -1,3 +1,6 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+using Paxi.Node.HttpCommon;
 using Xunit;
 
 namespace Paxi.Node.Tests.UnversionedApi;
@@ -43,7 +46,7 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
 
     [Theory]
     [MemberData(nameof(Changes))]
-    public async Task Programs_change_by_GET_and_POST_whatever_the_host_is_called(string target)
+    public async Task Programs_change_by_GET_and_POST(string target)
     {
         server.Replica.Take();
         foreach (var header in new[] { "", "User-Agent: curl/8.14.1\r\nAccept: */*\r\n", "User-Agent: Go-http-client/1.1\r\nAccept-Encoding: gzip\r\n" })
@@ -54,7 +57,7 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
 
         // Windows PowerShell calls itself a browser.
         Assert.Equal(200, (await server.SendAsync("POST", target, "", "User-Agent: Mozilla/5.0 (Windows NT; Windows NT 10.0; de-DE) WindowsPowerShell/5.1\r\n")).Code);
-        Assert.Equal(200, (await server.ExchangeAsync($"GET {target} HTTP/1.1\r\nHost: any.name.example:8080\r\nConnection: close\r\n\r\n")).Code);
+        Assert.Equal(200, (await server.ExchangeAsync($"GET {target} HTTP/1.1\r\nHost: replica-1.example:8080\r\nConnection: close\r\n\r\n")).Code);
         Assert.Equal(8, server.Replica.Take().Count);
     }
 
@@ -96,21 +99,55 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
     [InlineData("GET /history?key=b6")]
     [InlineData("GET /_paxi/browse?prefix=")]
     [InlineData("GET /metrics")]
-    public async Task A_page_that_has_rebound_its_name_is_refused(string request)
+    [InlineData("GET /_paxi/quota?size=1g&version=1")]
+    [InlineData("GET /members?remove=1.2")]
+    [InlineData("GET /crash?t=10")]
+    [InlineData("GET /_paxi/keys?from=journal")]
+    public async Task A_page_that_has_rebound_its_name_is_refused_whatever_headers_it_sets(string request)
     {
-        var answer = await server.ExchangeAsync(
-            $"{request} HTTP/1.1\r\nHost: rebound.example:8080\r\n{Agent}X-Forwarded-Proto: https\r\n"
-            + "Content-Length: 0\r\nConnection: close\r\n\r\n");
+        foreach (var headers in new[] { Agent + "X-Forwarded-Proto: https\r\n", "User-Agent: curl/8\r\n", "" })
+        {
+            foreach (var host in new[] { "rebound.example:8080", "localhost.rebound.example.", "xn--.example" })
+            {
+                var answer = await server.ExchangeAsync(
+                    $"{request} HTTP/1.1\r\nHost: {host}\r\n{headers}Content-Length: 0\r\nConnection: close\r\n\r\n");
 
-        Assert.Equal(403, answer.Code);
+                Assert.Equal(403, answer.Code);
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("192.0.2.1", "GET", false, "", false)]
+    [InlineData("192.0.2.1", "GET", false, "Accept-Language", true)]
+    [InlineData("192.0.2.1", "GET", false, "Accept-Language Sec-Fetch-Mode", false)]
+    [InlineData("192.0.2.1", "PUT", false, "Accept-Language", false)]
+    [InlineData("192.0.2.1", "GET", true, "", true)]
+    [InlineData("192.0.2.1", "POST", true, "", false)]
+    [InlineData("::ffff:127.0.0.2", "GET", false, "X-Forwarded-For", true)]
+    public void Programs_may_use_an_alias_except_on_loopback_or_to_administer_with_GET(
+        string reached, string method, bool administers, string headers, bool isRefused)
+    {
+        var context = new DefaultHttpContext { Connection = { LocalIpAddress = IPAddress.Parse(reached) } };
+        context.Request.Method = method;
+        context.Request.Headers.Host = "paxi-client.shop.svc:8080";
+        foreach (var name in headers.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        {
+            context.Request.Headers[name] = "*";
+        }
+
+        Assert.Equal(isRefused, new BrowserGuard([]).RefuseHost(context.Request, administers) is not null);
     }
 
     [Theory]
     [InlineData("localhost:8080", Agent)]
     [InlineData("replica-1.example", Agent)]
     [InlineData("proxy.example", Agent + "Sec-Fetch-Site: none\r\nX-Forwarded-For: 192.0.2.7\r\n")]
-    [InlineData("any.name.example", "")]
-    public async Task Known_names_proxies_with_HTTPS_and_programs_can_read(string host, string headers)
+    [InlineData("replica-1.example.", "")]
+    [InlineData("[::1]:8080", "")]
+    [InlineData("paxi.localhost", "")]
+    [InlineData("host.docker.internal:8080", "")]
+    public async Task Known_names_and_proxies_with_HTTPS_can_read(string host, string headers)
     {
         var answer = await server.ExchangeAsync(
             $"GET /b6 HTTP/1.1\r\nHost: {host}\r\n{headers}Connection: close\r\n\r\n");

@@ -388,6 +388,7 @@ public sealed class ApiTests(ApiReplicas replicas) : IClassFixture<ApiReplicas>
     [InlineData(400, "PUT kv/bad v", "Paxi-Lock: 1.1.1.!")]
     [InlineData(400, "DELETE kv/bad", "If-None-Match: *")]
     [InlineData(400, "PUT kv/bad v", "Content-Range: bytes 8-8/9")]
+    [InlineData(415, "PUT kv/bad v", "Content-Encoding: gzip")]
     [InlineData(400, "PUT kv/bad v", "If-Match: W/\"3\"")]
     [InlineData(400, "POST renew/bad {\"ttl\": 60}")]
     [InlineData(400, "DELETE kv/bad only if this is the value")]

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Security;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.HttpCommon;
 
@@ -36,6 +37,7 @@ internal sealed class JsonGateway(Dispatcher dispatcher, BrowserGuard browsers)
             using var call = HttpMethods.IsPost(http.Request.Method)
                 ? dispatcher.Admit(http, _grpcPaths.GetValueOrDefault(path.Value ?? "", ""))
                 : throw Errors.Unimplemented("the paths of the JSON gateway take only POST");
+            Check(http, call);
             isStream = call.Target.Type != MethodType.Unary;
             await ServeAsync(http, call, responses);
         }
@@ -58,6 +60,22 @@ internal sealed class JsonGateway(Dispatcher dispatcher, BrowserGuard browsers)
         ("Auth", "RoleList" or "RoleGet") => [$"/auth/role/{method.Name["Role".Length..]}"],
         var (service, name) => [$"/{service}/{name}"],
     };
+
+    private void Check(HttpContext http, EtcdCall call)
+    {
+        // A login has its credentials in the body.
+        var isAnonymous = call.Caller is null or { Name: Caller.AnonymousName }
+            && call.Target.Descriptor.Name != "Authenticate";
+        if (isAnonymous && browsers.RefuseHost(http.Request) is { } rebound)
+        {
+            throw Errors.Of(StatusCode.PermissionDenied, $"paxi: {rebound}");
+        }
+
+        if (RequestModifiers.Refuse(http) is { } unsupported)
+        {
+            throw Errors.Of(StatusCode.InvalidArgument, $"paxi: {unsupported.Reason}");
+        }
+    }
 
     private async Task ServeAsync(HttpContext http, EtcdCall call, JsonResponses responses)
     {
