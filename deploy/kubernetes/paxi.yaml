@@ -49,7 +49,7 @@ spec:
     - {name: rest, port: 8080}
     - {name: etcd, port: 2379}
 ---
-# The configuration has no access control, so only pods of this namespace with one of these labels may connect.
+# The configuration has no users, so the labels of the pods in this namespace decide who may connect.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -59,13 +59,22 @@ spec:
     matchLabels:
       app.kubernetes.io/name: paxi
   ingress:
+    # Without users, port 4211 cannot tell a caller from a replica, so these pods can do anything.
     - from:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: paxi
         - podSelector:
             matchLabels:
+              paxi-trusted: "true"
+    # These pods may use all keys, but cannot administer the cluster.
+    - from:
+        - podSelector:
+            matchLabels:
               paxi-client: "true"
+      ports:
+        - {port: rest}
+        - {port: etcd}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -161,10 +170,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/paxi}
             - {name: config, mountPath: /etc/paxi, readOnly: true}
+            - {name: secrets, mountPath: /etc/paxi-secrets, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: config
           configMap: {name: paxi-config}
+        # The certificate, its key, the CA and the tokens, once the configuration has TLS and users.
+        - name: secrets
+          secret: {secretName: paxi-secrets, optional: true, defaultMode: 0440}
         - name: tmp
           emptyDir: {}
   volumeClaimTemplates:

@@ -39,6 +39,11 @@ public sealed class ProbeTests
         Assert.Contains($"configMap: {{name: {name}}}", manifest, StringComparison.Ordinal);
     }
 
+    /// <summary>Without users, a caller of the replicas' port can do anything.</summary>
+    [Fact]
+    public void Kubernetes_admits_clients_only_to_the_ports_without_administration() => Assert.Matches(
+        @"paxi-client: ""true""\s+ports:\s+- \{port: rest\}\s+- \{port: etcd\}\s+---", Read("kubernetes/paxi.yaml"));
+
     [Fact]
     public void Systemd_waits_without_a_limit_and_does_not_hold_up_the_boot()
     {
