@@ -357,6 +357,11 @@ public sealed partial class PaxiExtension : IExtension
 
         TransportCheck.Check(_system, _settings.Value, isReplica: false);
         var settings = _settings.Value;
+        if (_self is null)
+        {
+            Exposure.CheckWithoutReplica(settings, _system);
+        }
+
         _transport.Value.Probe = _self is null ? new AddressProbe(_system, settings) : null;
         var own = PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]);
         var transport = _self switch

@@ -50,6 +50,9 @@ internal sealed class AccessRules
     /// <summary>Whether the configuration gives callers without credentials a permission.</summary>
     internal bool StatesAnonymous { get; init; }
 
+    /// <summary>Whether the configuration has <see cref="ClearText.Setting"/>.</summary>
+    internal bool AllowsClearText { get; init; }
+
     /// <summary>Whether etcd's <c>MemberList</c> needs no login.</summary>
     internal bool OpensMemberList { get; init; }
 

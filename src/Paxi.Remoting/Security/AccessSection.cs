@@ -22,7 +22,7 @@ internal sealed partial class AccessSection(Config section, string source, Func<
 
     private static readonly string[] RuleKeys = ["anonymous", "open-member-list", "users"];
     private static readonly string[] Keys =
-        ["anonymous", "open-member-list", "token", "token-file", "users", "rules-file"];
+        ["anonymous", "open-member-list", "token", "token-file", "users", "rules-file", ClearText.Key];
     private static readonly string[] UserKeys =
         ["token", "token-sha256", "token-file", "password-file", "certificate", "may", "keys"];
 
@@ -103,14 +103,17 @@ internal sealed partial class AccessSection(Config section, string source, Func<
                 IsReload = true,
             }.Read(tokenFile, variable),
             ReadOnce = readSection is null && rulesFile is null ? [Root, .. Pipes.Keys] : [.. Pipes.Keys],
-            OpensMemberList = Text(Root, access, "open-member-list")?.Trim() switch
-            {
-                "on" or "true" or "yes" => true,
-                "off" or "false" or "no" or null => false,
-                _ => throw Error($"{Root}.open-member-list: it must be on or off"),
-            },
+            OpensMemberList = IsOn(access, "open-member-list"),
+            AllowsClearText = IsOn(access, ClearText.Key),
         };
     }
+
+    private bool IsOn(Dictionary<string, HoconValue> access, string key) => Text(Root, access, key)?.Trim() switch
+    {
+        "on" or "true" or "yes" => true,
+        "off" or "false" or "no" or null => false,
+        _ => throw Error($"{Root}.{key}: it must be on or off"),
+    };
 
     private void AddRulesFrom(string path, Dictionary<string, HoconValue> access)
     {

@@ -1,5 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
 using Xunit;
 
@@ -20,6 +21,24 @@ public sealed class OpenAccessTests
         var refusal = Assert.Throws<ConfigurationException>(() => node.WithReplica());
 
         Assert.StartsWith("other machines could use 0.0.0.0:", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task With_users_a_node_that_other_machines_reach_needs_TLS_or_clear_text()
+    {
+        const string Users = "paxi.access { token = r, users.replicas { token = r, may = [replicate] } }";
+        await using var replica = new SecureNode(null, $"{OnAllAddresses}\n{Users}");
+        await using var client = new SecureNode(null, $"{OnAllAddresses}\n{Users}");
+        await using var allowed = new SecureNode(null, $"{OnAllAddresses}\n{Users}\npaxi.access.clear-text = on");
+
+        ConfigurationException[] refusals =
+        [
+            Assert.Throws<ConfigurationException>(() => replica.WithReplica()),
+            Assert.Throws<ConfigurationException>(() => PaxiExtension.Get(client.System).Client),
+        ];
+
+        Assert.All(refusals, static refusal => Assert.Matches("reach 0.0.0.0:[0-9]+ without TLS", refusal.Message));
+        allowed.WithReplica();
     }
 
     [Fact]

@@ -16,6 +16,7 @@ namespace Paxi.Node.Tests.Access;
 public sealed class ExposureTests : ConfigurationFiles
 {
     private const string OtherHost = "paxi.address.\"1.1\" = \"akka.tcp://paxi@replica.example:1\"";
+    private const string Users = "paxi.access.users.replicas { token = t, may = [replicate] }";
 
     private readonly int[] _ports = [.. FreePorts.Take(2)];
 
@@ -34,11 +35,56 @@ public sealed class ExposureTests : ConfigurationFiles
 
         Assert.Contains("add paxi.access.anonymous = [read, write]", refusal.Message, StringComparison.Ordinal);
         Check($"{port}\npaxi.access.anonymous = [read, write]");
-        Check($"{port}\npaxi.access.users.replicas {{ token = t, may = [replicate] }}");
     }
 
-    [Fact]
-    public void Loopback_needs_neither() => Check("paxi.http-address.\"1.1\" = \"http://localhost:PORT\"");
+    [Theory]
+    [MemberData(nameof(OpenPorts))]
+    public void A_port_with_users_that_other_machines_reach_needs_TLS_or_clear_text(string port)
+    {
+        foreach (var more in new[] { "", "paxi.access.anonymous = [read, write]", "paxi.access.clear-text = off" })
+        {
+            var refusal = Assert.Throws<ConfigurationException>(() => Check($"{port}\n{Users}\n{more}"));
+            Assert.Matches("without TLS.*paxi.access.clear-text = on.*PAXI_CLEAR_TEXT=on", refusal.Message);
+        }
+
+        Check($"{port}\n{Users}\n{ClearText.Setting}");
+    }
+
+    [Theory]
+    [MemberData(nameof(OpenPorts))]
+    public void Clear_text_does_not_say_who_may_call(string port) =>
+        Assert.Throws<ConfigurationException>(() => Check($"{port}\n{ClearText.Setting}"));
+
+    [Theory]
+    [InlineData("http-address")]
+    [InlineData("etcd-address")]
+    public void TLS_on_one_port_does_not_cover_an_http_address(string setting)
+    {
+        using var authority = new Paxi.Actors.Tests.Security.TestAuthority();
+        var tls = Issue(authority);
+        var lines = $"{Users}\nakka.remote.dot-netty.tcp.hostname = \"0.0.0.0\"\npaxi.{setting}.\"1.1\" = ";
+
+        var refusal = Assert.Throws<ConfigurationException>(() => Check($"{lines}\"http://a.example:PORT\"", tls));
+
+        Assert.Contains($"reach a.example:{_ports[1]} without TLS", refusal.Message, StringComparison.Ordinal);
+        Check($"{lines}\"https://a.example:PORT\"", tls);
+        Check($"{lines}\"http://127.0.0.1:PORT\"", tls);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(Users)]
+    public void Loopback_needs_no_setting(string users) =>
+        Check($"paxi.http-address.\"1.1\" = \"http://localhost:PORT\"\n{users}");
+
+    [Theory]
+    [InlineData("on", true)]
+    [InlineData("1", true)]
+    [InlineData("off", false)]
+    [InlineData("", false)]
+    [InlineData(null, false)]
+    public void The_variable_for_clear_text_must_be_on(string? value, bool isOn) =>
+        Assert.Equal(isOn, ClearText.IsOn(value));
 
     [Theory]
     [InlineData("http-address", "https")]

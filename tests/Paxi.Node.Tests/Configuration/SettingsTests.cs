@@ -342,7 +342,6 @@ public sealed class SettingsTests : ConfigurationFiles
         SetVariable("HOST_A", "a");
         SetVariable("HOST_B", "b");
         SetVariable("HOST_C", "c");
-        SetVariable("REPLICA_TOKEN", "of-replicas");
         SetVariable("APP_TOKEN", "of-app");
         SetVariable("ZONE", "1");
         var root = new DirectoryInfo(AppContext.BaseDirectory);
@@ -351,10 +350,19 @@ public sealed class SettingsTests : ConfigurationFiles
             root = root.Parent!;
         }
 
-        // secure.hocon needs certificates, which HttpsTests has.
+        // secure.hocon needs token files, which HttpsTests has.
         var files = System.IO.Directory.GetFiles(Path.Combine(root.FullName, "hocon"), "*.hocon")
             .Where(file => Path.GetFileName(file) is not ("common.hocon" or "secure.hocon")).Append(Path.Combine(root.FullName, "cluster.hocon"));
+        using var authority = new Paxi.Actors.Tests.Security.TestAuthority();
+        var issued = authority.Issue("replica");
+        var tls = new SettingsOverrides
+        {
+            Authority = issued.Authority,
+            Certificate = issued.Certificate,
+            Key = issued.Key,
+        };
 
-        Assert.All(files, file => Assert.NotEmpty(PaxiSettings.Load(file, SettingsOverrides.None).Replicas));
+        Assert.All(files, file => Assert.NotEmpty(PaxiSettings.Load(
+            file, Path.GetFileName(file) is "seed.hocon" or "member.hocon" ? tls : SettingsOverrides.None).Replicas));
     }
 }

@@ -57,8 +57,9 @@ public sealed partial class ManualTests
         text = text.Replace("${ZONE}", "1", StringComparison.Ordinal)
             .Replace("${NODE_HOST}", "host", StringComparison.Ordinal);
 
-        // The files do not exist here, so their names serve as the tokens.
+        // The files do not exist here, so their names serve as the tokens, and TLS has none.
         text = text.Replace("token-file =", "token =", StringComparison.Ordinal);
+        text = TlsFile().Replace(text, "\"\"");
         var config = Akka.Configuration.ConfigurationFactory.ParseString(text);
         if (config.HasPath("paxi"))
         {
@@ -96,6 +97,9 @@ public sealed partial class ManualTests
         var lines = string.Join('\n', faults);
         Assert.True(lines.Length == 0, lines);
     }
+
+    [GeneratedRegex("\"/[^\"]+\\.(pem|key|crt)\"")]
+    private static partial Regex TlsFile();
 
     [GeneratedRegex(@"\]\((?!https?:)(?<path>[^)#\s]*)(#(?<anchor>[^)\s]*))?\)")]
     private static partial Regex Link();

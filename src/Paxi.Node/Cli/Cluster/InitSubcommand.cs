@@ -122,7 +122,7 @@ internal static class InitSubcommand
           # The voters, by ZONE.NODE, and where each listens for other replicas and for .NET and command-line clients.
           # Every replica needs the same list in the same order. On several hosts, start from seed nodes instead
           # (docs/operations/deploy.md), and set up TLS and users first (docs/operations/security.md). A replica that
-          # other machines can reach does not start until paxi.access says who may call it.
+          # other machines can reach does not start without them, unless paxi.access allows that.
           address {
             "1.1" = "akka.tcp://paxi@127.0.0.1:4111"
             "1.2" = "akka.tcp://paxi@127.0.0.1:4112"

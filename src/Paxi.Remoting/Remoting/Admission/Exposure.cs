@@ -41,7 +41,9 @@ internal static class Exposure
         } + " (docs/operations/security.md)";
     }
 
-    /// <summary>Refuses a port that would serve unknown callers, unless the configuration asks for that.</summary>
+    /// <summary>
+    /// Refuses a port that would serve unknown callers or reveal tokens, unless the configuration asks for that.
+    /// </summary>
     /// <inheritdoc cref="Warning" path="/param"/>
     /// <exception cref="ConfigurationException">The message gives the lines to add.</exception>
     internal static void Check(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas, Config akka) =>
@@ -61,15 +63,32 @@ internal static class Exposure
             isOnDotNetty ? ", and set the option UsePaxiTransport, which users need" : "");
     }
 
+    /// <summary>The check for a node without a replica. Its port also takes tokens if its system has users.</summary>
+    /// <exception cref="ConfigurationException">The message gives the lines to add.</exception>
+    internal static void CheckWithoutReplica(PaxiSettings settings, ExtendedActorSystem system)
+    {
+        if (RemoteAccess.Find(system) is { Control.IsOn: true } access)
+        {
+            var port = RemotingPort(system.Provider.DefaultAddress, system.Settings.Config);
+            RequireTls(access.Control.Rules, [port], settings.Source);
+        }
+    }
+
     /// <param name="hasTls">
     /// Whether <c>paxi.tls</c> is in effect. Akka's own TLS does not count: it accepts every CA that the machine
     /// trusts, or any caller, depending on settings that need not be in the configuration.
     /// </param>
     private static void Check(PaxiSettings settings, IEnumerable<Port> ports, bool hasTls, string transportAdvice)
     {
+        if (settings.Access.IsOn)
+        {
+            RequireTls(settings.Access, ports, settings.Source);
+            return;
+        }
+
         var isStated = settings.Access.StatesAnonymous
             || OpenAccess.IsStatedBy(Environment.GetEnvironmentVariable(OpenAccess.Variable));
-        if (settings.Access.IsOn || isStated)
+        if (isStated)
         {
             return;
         }
@@ -98,27 +117,47 @@ internal static class Exposure
             : hasTls || !IsLoopback(port.Host);
     }
 
+    private static void RequireTls(AccessRules rules, IEnumerable<Port> ports, string source)
+    {
+        var clear = ports.Where(static port => !port.HasTls && !IsLoopback(port.Host)).ToList();
+        if (clear.Count == 0 || ClearText.IsAllowedBy(rules))
+        {
+            return;
+        }
+
+        throw new ConfigurationException(
+            $"other machines could reach {Show(clear)} without TLS, so the tokens of paxi.access.users would cross the "
+            + $"network in clear text. Set paxi.tls, and begin the addresses with {ReplicaAddresses.Secure}:// and "
+            + $"https:// (docs/operations/security.md). If nobody else can read this network, add {ClearText.Setting} "
+            + $"instead. During an upgrade, set the variable {ClearText.Variable}=on, because the previous release "
+            + $"refuses that setting ({source})");
+    }
+
     private static string Show(List<Port> ports) =>
         string.Join(", ", ports.Take(2).Select(static port => $"{SocketSettings.Bracketed(port.Host)}:{port.Number}"))
         + (ports.Count > 2 ? $" and {ports.Count - 2} more" : "");
 
     private static IEnumerable<Port> Ports(IEnumerable<ReplicaAddress> replicas, Config akka)
     {
-        var bound = akka.IsEmpty ? null : akka.GetString(BindKey) is "" ? "0.0.0.0" : akka.GetString(BindKey);
-        // A container may map the announced port to a different local one.
-        int? inner = !akka.IsEmpty && ushort.TryParse(akka.GetString(PortKey), out var number) && number > 0
-            ? number
-            : null;
         foreach (var replica in replicas)
         {
-            var remote = replica.Remote;
-            var isSecure = remote.Protocol == ReplicaAddresses.Secure;
-            yield return new Port(bound ?? remote.Host, inner ?? remote.Port, isSecure, IsRemoting: true);
+            yield return RemotingPort(replica.Remote, akka);
             foreach (var url in new[] { replica.Rest, replica.Etcd }.OfType<Uri>())
             {
                 yield return new Port(url.Host, url.Port, url.Scheme == Uri.UriSchemeHttps, IsRemoting: false);
             }
         }
+    }
+
+    private static Port RemotingPort(Address remote, Config akka)
+    {
+        var bound = akka.IsEmpty ? null : akka.GetString(BindKey) is "" ? "0.0.0.0" : akka.GetString(BindKey);
+        // A container may map the announced port to a different local one.
+        int? inner = !akka.IsEmpty && ushort.TryParse(akka.GetString(PortKey), out var number) && number > 0
+            ? number
+            : null;
+        var isSecure = remote.Protocol == ReplicaAddresses.Secure;
+        return new Port(bound ?? remote.Host, inner ?? remote.Port, isSecure, IsRemoting: true);
     }
 
     /// <summary>Does not resolve names, because that could block on the network.</summary>

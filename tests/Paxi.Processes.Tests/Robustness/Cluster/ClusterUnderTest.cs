@@ -11,6 +11,7 @@ internal sealed class ClusterUnderTest : IRestCluster
     /// <summary>The test administers the replicas from the host of the clients, which needs users.</summary>
     public const string Access = """
         paxi.access { token = robust, users.replicas { token = robust, may = [replicate] }, anonymous = [replicate] }
+        paxi.access.clear-text = on
         """;
 
     private readonly string _settings;
