@@ -57,7 +57,8 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
 
         // Windows PowerShell calls itself a browser.
         Assert.Equal(200, (await server.SendAsync("POST", target, "", "User-Agent: Mozilla/5.0 (Windows NT; Windows NT 10.0; de-DE) WindowsPowerShell/5.1\r\n")).Code);
-        Assert.Equal(200, (await server.ExchangeAsync($"GET {target} HTTP/1.1\r\nHost: replica-1.example:8080\r\nConnection: close\r\n\r\n")).Code);
+        var named = $"GET {target} HTTP/1.1\r\nHost: replica-1.example:8080\r\nConnection: close\r\n\r\n";
+        Assert.Equal(200, (await server.ExchangeAsync(named)).Code);
         Assert.Equal(8, server.Replica.Take().Count);
     }
 

@@ -31,8 +31,12 @@ internal sealed record Machine(Host Host, string Address, string HttpAddress, st
 /// <summary>One replica ID, over all the processes and machines that it runs on.</summary>
 internal sealed class Replica(Sandbox sandbox, string id, string[] options)
 {
-    private static readonly HttpClient Http =
-        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(8) };
+    /// <summary>A replica that advertises an IP address accepts faults under its name only with credentials.</summary>
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false })
+    {
+        Timeout = TimeSpan.FromSeconds(8),
+        DefaultRequestHeaders = { { "Authorization", "Bearer robust" } },
+    };
 
     /// <summary>Keeps the <see cref="Supervisor"/> from starting a process while an event starts or ends one.</summary>
     private readonly Lock _gate = new();
