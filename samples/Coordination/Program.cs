@@ -52,6 +52,13 @@ await using (var leadership = await paxi.ElectAsync("scheduler", "starting"))
     await WorkAsync(leadership.Lost);
 }
 
+var leader = await paxi.LeaderAsync("scheduler");
+if (leader is not null)
+{
+    var lasts = Condition.CreatedAt(leader.Key, leader.CreateRevision);
+    await paxi.TransactIfAsync([lasts], [new Put("jobs/7", $"assigned by {leader.Text}")]);
+}
+
 var products = Enumerable.Range(1, 500).ToDictionary(number => $"products/{number}", number => $"Product {number}");
 var options = new ParallelOptions { MaxDegreeOfParallelism = 256 };
 await Parallel.ForEachAsync(products, options, async (entry, cancellationToken) =>

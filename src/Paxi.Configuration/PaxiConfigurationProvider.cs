@@ -358,7 +358,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
         while (page.HasMore);
 
-        return (entries, scan.Revision);
+        return (entries, Math.Max(scan.Revision, 0));
     }
 
     /// <summary>Applies and removes the changes up to that revision. Returns whether the data has changed.</summary>

@@ -377,6 +377,8 @@ internal sealed class StoreAdmission(
             return command;
         }
 
-        return IsKeyRetention(code) ? StoreBodies.Keyed(command.Span) : _features.OnSingleKeys(command);
+        return IsKeyRetention(code)
+            ? StoreBodies.Keyed(command.Span)
+            : _features.OnSingleKeys(command, StoreRequest.AsksForRevisions(body));
     }
 }

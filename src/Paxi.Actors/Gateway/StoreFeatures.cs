@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 
@@ -49,6 +50,17 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
         context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
         unchecked((long)(context.Epoch.Identity?.Id ?? 0)));
 
-    public byte[] OnSingleKeys(ReadOnlyMemory<byte> command) =>
-        CountsKeys ? StoreBodies.Keyed(command.Span, Floor) : StoreBodies.Mark(command.Span);
+    public byte[] OnSingleKeys(ReadOnlyMemory<byte> command) => OnSingleKeys(command, wantsRevisions: false);
+
+    /// <param name="wantsRevisions">Whether a transaction's sender can read the revision of each write.</param>
+    public byte[] OnSingleKeys(ReadOnlyMemory<byte> command, bool wantsRevisions)
+    {
+        if (!CountsKeys)
+        {
+            return StoreBodies.Mark(command.Span);
+        }
+
+        var reports = wantsRevisions && context.Epoch.Level >= Epoch.WriteRevisionsLevel;
+        return StoreBodies.Keyed(reports ? StoreBodies.ReportingRevisions(command.Span) : command.Span, Floor);
+    }
 }

@@ -100,7 +100,7 @@ public partial interface IPaxiClient
 
     /// <summary>
     /// Executes <paramref name="then"/> if all conditions hold, and <paramref name="otherwise"/> if not. All writes get
-    /// one revision.
+    /// one revision, unless each key has its own. The result of each write has the revision of its key.
     /// </summary>
     Task<ConditionalResult> TransactIfAsync(
         IReadOnlyList<Condition> when,
@@ -196,6 +196,10 @@ public partial interface IPaxiClient
         ClientLocks.ElectAsync(StoreClient.Of(this), name, value, options, cancellationToken);
 
     /// <summary>Reads the entry of the current leader or lock holder. Returns null if there is none.</summary>
+    /// <remarks>
+    /// Its <see cref="StoreEntry.CreateRevision"/> is the fencing token, and
+    /// <c>Condition.CreatedAt(leader.Key, leader.CreateRevision)</c> holds while this leadership lasts.
+    /// </remarks>
     Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellationToken = default) =>
         ClientLocks.LeaderAsync(StoreClient.Of(this), name, cancellationToken);
 

@@ -94,7 +94,7 @@ internal sealed class StoreClient : StoreClientBase
         var deletion = await new KeyByKeyDelete(this, range).RunAsync(cancellationToken).ConfigureAwait(false);
         return deletion.Stop switch
         {
-            null => new DeleteResult(deletion.Deleted, []),
+            null => new DeleteResult(deletion.Deleted, []) { Revision = StoreResult.NoRevision },
             var stop when deletion.HasFailed => throw ExceptionFor(command, stop, cancellationToken),
             var stop => throw Fault(Replies.Unknown(deletion.PartialError, stop.FailureKind)),
         };
@@ -117,9 +117,9 @@ internal sealed class StoreClient : StoreClientBase
         var scan = new Scan(KeyRange.Of(key));
         var read = scan with { NeedsLinearizableDefault = true };
         var found = await DoAsync<ScanResult>(read, cancellation).ConfigureAwait(false);
-        if (found.Entries is [{ ModRevision: 0 }])
+        if (found.Entries is [{ ModRevision: <= 0 }])
         {
-            // A client that may not write keeps the entry without a revision, on which no condition will hold.
+            // A client that may not write keeps the entry without a revision, which no condition accepts.
             var reply = await SendAsync(RangeReader.StartingRevisions(scan), cancellation).ConfigureAwait(false);
             cancellation.ThrowIfCancellationRequested();
             found = reply.Store is ConditionalResult { Results: [ScanResult counted] } ? counted : found;

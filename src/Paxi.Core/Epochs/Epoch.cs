@@ -24,6 +24,9 @@ public sealed record Epoch
     /// <summary>The <see cref="Level"/> from which the store accepts additions.</summary>
     internal const int AdditionsLevel = 7;
 
+    /// <summary>The <see cref="Level"/> from which a transaction on several keys reports their revisions.</summary>
+    internal const int WriteRevisionsLevel = 8;
+
     private const int MinVoterBytes = 4;
 
     /// <summary>The format of an epoch with a placement. The format without one has no number.</summary>

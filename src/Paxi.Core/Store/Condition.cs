@@ -70,6 +70,7 @@ public sealed record Condition(KeyRange Range, EntryField Field, Relation Relati
         new(KeyRange.Of(key), EntryField.ModRevision, Relation.Equal) { Number = revision };
 
     /// <summary>The key was created in that revision and still exists. With revision 0, it is absent.</summary>
+    /// <remarks>With the key of a leader and a fencing token, it holds while that leadership lasts.</remarks>
     public static Condition CreatedAt(string key, long revision) =>
         new(KeyRange.Of(key), EntryField.CreateRevision, Relation.Equal) { Number = revision };
 }

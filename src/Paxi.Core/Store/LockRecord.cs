@@ -43,7 +43,7 @@ internal sealed record LockRecord(
     private const int HeaderFields = 8;
 
     /// <summary>The prefix that all records of this holder share until it releases the lock.</summary>
-    public string TenurePrefix => FormattableString.Invariant($"{Format} {Fence:D19} held {Holder:x16}");
+    public string TenurePrefix => FormattableString.Invariant($"{HeldPrefix(Fence)} {Holder:x16}");
 
     /// <summary>The prefix that identifies exactly this record.</summary>
     public string Identity =>
@@ -51,6 +51,9 @@ internal sealed record LockRecord(
 
     /// <summary>Whether <see cref="AtFloor"/> created this record. A real holder's versions start at 1.</summary>
     public bool IsFloor => !IsHeld && Version == 0;
+
+    /// <summary>The prefix of the records that are held under this fence.</summary>
+    public static string HeldPrefix(long fence) => FormattableString.Invariant($"{Format} {fence:D19} held");
 
     /// <summary>A released record that replaces all records that the cluster may have erased or lost.</summary>
     public static LockRecord AtFloor(long fence) =>

@@ -20,6 +20,12 @@ internal static class StoreBodies
     /// <summary>The setting whose value a gateway passes to <see cref="Keyed"/>.</summary>
     public const string RevisionFloorSetting = "store.revision-floor";
 
+    /// <summary>The byte after the code of a conditional that changes nothing.</summary>
+    public const byte OnlyReadsFlag = 1;
+
+    /// <summary>That byte after <see cref="ReportingRevisions"/>.</summary>
+    public const byte ReportsRevisionsFlag = 2;
+
     private const int FloorBytes = 1 + sizeof(long);
 
     /// <summary>
@@ -104,6 +110,23 @@ internal static class StoreBodies
             _ => throw new ArgumentException(
                 "only the beginning of revisions and a conditional take a mark", nameof(body)),
         });
+        return marked;
+    }
+
+    /// <summary>
+    /// Returns a marked copy of a <see cref="Conditional"/> that writes, which makes the store add the revision of each
+    /// write to its result. Any other command is returned as it is. Sessions store the result, so every voter must
+    /// support this.
+    /// </summary>
+    public static ReadOnlySpan<byte> ReportingRevisions(ReadOnlySpan<byte> body)
+    {
+        if (body is not [(byte)StoreCode.Conditional, 0, ..])
+        {
+            return body;
+        }
+
+        var marked = Mark(body);
+        marked[1] = ReportsRevisionsFlag;
         return marked;
     }
 

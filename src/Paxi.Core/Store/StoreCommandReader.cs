@@ -65,7 +65,8 @@ internal ref struct StoreCommandReader
         {
             StoreCode.Begin or StoreCode.MarkedBegin =>
                 new BeginRevisions { HistoryBytes = Number(), LeaseSeed = Number() },
-            StoreCode.Conditional or StoreCode.MarkedConditional => Outermost(_reader.Bool()),
+            StoreCode.Conditional => Outermost(_reader.Byte(StoreBodies.OnlyReadsFlag)),
+            StoreCode.MarkedConditional => Outermost(_reader.Byte(StoreBodies.ReportsRevisionsFlag)),
             StoreCode.Compact => new Compact(Number()),
             StoreCode.ReadChanges => Changes(_reader.Bool()),
             StoreCode.GrantLease => new GrantLease(new TimeSpan(Number())) { Id = Number() },
@@ -134,10 +135,15 @@ internal ref struct StoreCommandReader
     };
 
     /// <summary>The flag lets a replica recognize a writing transaction without parsing it.</summary>
-    private Conditional Outermost(bool onlyReads)
+    private Conditional Outermost(byte flag)
     {
         var conditional = Branches(1);
-        return StoreBodies.IsReadOnly(conditional) == onlyReads ? conditional : throw Malformed();
+        if (StoreBodies.IsReadOnly(conditional) != (flag == StoreBodies.OnlyReadsFlag))
+        {
+            throw Malformed();
+        }
+
+        return flag == StoreBodies.ReportsRevisionsFlag ? conditional with { ReportsRevisions = true } : conditional;
     }
 
     private Conditional Branches(int depth)

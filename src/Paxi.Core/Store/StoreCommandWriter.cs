@@ -10,7 +10,7 @@ namespace Paxi.Actors.Store;
 /// count.
 /// <code>
 /// begin       := history-bytes, lease-seed
-/// conditional := only-reads (0 | 1), branches
+/// conditional := writes (0) | only reads (1) | writes and reports their revisions (2, set by a gateway), branches
 /// branches    := condition*, operation*, operation*
 /// operation   := code, put | add | delete | scan | branches
 /// condition   := range, field byte, relation byte, number, value

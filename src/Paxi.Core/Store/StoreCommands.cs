@@ -158,6 +158,9 @@ public sealed record Conditional(
     IReadOnlyList<Condition> When, IReadOnlyList<StoreOperation> Then, IReadOnlyList<StoreOperation> Else)
     : StoreOperation
 {
+    /// <summary>Whether a gateway has marked it with <see cref="StoreBodies.ReportingRevisions"/>.</summary>
+    internal bool ReportsRevisions { get; init; }
+
     internal override StoreCode Code => StoreCode.Conditional;
 }
 

@@ -11,8 +11,9 @@ namespace Paxi.Actors.Store;
 /// <code>
 /// request := mark{12}, [Additions], command
 /// </code>
-/// A gateway of the previous release (da70e9b6) does not look inside a transaction. It takes
-/// <see cref="StoreCode.Additions"/> for an unknown command, and so keeps an <see cref="Add"/> out of the log.
+/// A client of the previous release (1f541300) cannot read the revisions of a transaction's writes, and a gateway of
+/// that release refuses any new prefix. That client sends <see cref="StoreCode.Additions"/> exactly if the command has
+/// an <see cref="Add"/>, and that gateway skips it. So a transaction asks for the revisions by doing the opposite.
 /// </summary>
 internal static class StoreRequest
 {
@@ -34,7 +35,11 @@ internal static class StoreRequest
         body is [UnusedOpcode, ..] && body.Length > Mark.Length && body.StartsWith(Mark);
 
     public static ReadOnlyMemory<byte> CommandOf(ReadOnlyMemory<byte> request) =>
-        request[(request.Span[Mark.Length..] is [(byte)StoreCode.Additions, _, ..] ? Mark.Length + 1 : Mark.Length)..];
+        request[(HasAdditionsCode(request.Span) ? Mark.Length + 1 : Mark.Length)..];
+
+    /// <summary>Whether it is a transaction of a client that can read the revision of each write.</summary>
+    public static bool AsksForRevisions(ReadOnlyMemory<byte> request) =>
+        HasAdditionsCode(request.Span) != StoreBodies.Adds(CommandOf(request).Span);
 
     /// <summary>Writes the prefix of the command, if it needs one.</summary>
     public static void WritePrefix(Command command, WireWriter writer)
@@ -44,9 +49,13 @@ internal static class StoreRequest
             writer.Raw(Mark);
         }
 
-        if (StoreBodies.Adds(command))
+        var asksForRevisions = command is Conditional;
+        if (StoreBodies.Adds(command) != asksForRevisions)
         {
             writer.Byte((byte)StoreCode.Additions);
         }
     }
+
+    private static bool HasAdditionsCode(ReadOnlySpan<byte> request) =>
+        request[Mark.Length..] is [(byte)StoreCode.Additions, _, ..];
 }

@@ -22,6 +22,8 @@ namespace Paxi.Actors.Store;
 /// entry       := key, state
 /// state       := create revision, mod revision, version, lease, value
 /// </code>
+/// If the revision is 0, the outermost conditional may be followed by the key's revision for each put, add and delete
+/// that it executed (<see cref="StoreBodies.ReportingRevisions"/>).
 /// </summary>
 internal ref struct StoreResultReader
 {
@@ -37,6 +39,11 @@ internal ref struct StoreResultReader
         var reader = new StoreResultReader { _reader = new WireReader(bytes) };
         reader._revision = reader.Number();
         var result = reader.Result(command);
+        if (result is ConditionalResult { Revision: 0 } && !reader._reader.End)
+        {
+            result = reader.WithWriteRevisions(result);
+        }
+
         return reader._reader.End
             ? result
             : throw new WireFormatException(
@@ -80,6 +87,22 @@ internal ref struct StoreResultReader
         }
 
         return new ConditionalResult(succeeded, results) { Revision = _revision };
+    }
+
+    private StoreResult WithWriteRevisions(StoreResult result)
+    {
+        if (result is not ConditionalResult transaction)
+        {
+            return result is ScanResult ? result : result with { Revision = Number() };
+        }
+
+        var results = new StoreResult[transaction.Results.Count];
+        for (var index = 0; index < results.Length; index++)
+        {
+            results[index] = WithWriteRevisions(transaction.Results[index]);
+        }
+
+        return transaction with { Results = results };
     }
 
     private List<StoreEntry> Entries()

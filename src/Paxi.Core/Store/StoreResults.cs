@@ -4,7 +4,7 @@ namespace Paxi.Actors.Store;
 
 /// <summary>
 /// A key with its value and metadata, now or at a past revision. A key that was written before revisions were enabled
-/// has 1 as its version and both revisions.
+/// has 1 as its version and both revisions. Without a total order, they may be <see cref="StoreResult.NoRevision"/>.
 /// </summary>
 /// <param name="CreateRevision">The revision in which the key was created.</param>
 /// <param name="ModRevision">The revision in which the key was last written.</param>
@@ -33,8 +33,15 @@ public sealed record KeyChange(string Key, long Revision, StoreEntry? Entry, Sto
 public record StoreResult
 {
     /// <summary>
-    /// The revision of the store after the command was executed, or 0 if the store has no revisions. Where each key has
-    /// its own log, it is the revision of the key, also of a deleted one, and 0 if the command names several keys.
+    /// Stands for a revision that a protocol without a total order cannot report. A condition or a watch that is built
+    /// from it, or from the number after it, is refused with <see cref="StoreFault.NoOrder"/>.
+    /// </summary>
+    public const long NoRevision = -1_000_000;
+
+    /// <summary>
+    /// The revision of the store after the command was executed. Where each key has its own log, it is the revision of
+    /// the key, also of a deleted one and in each result of a transaction. It may be 0 there if the key is absent, and
+    /// is <see cref="NoRevision"/> for a range, and for a transaction on several keys as a whole.
     /// </summary>
     public long Revision { get; init; }
 }

@@ -34,7 +34,10 @@ internal sealed class ListedKeys : IDisposable
     }
 
     public static ExportedKey ToExported(StoreEntry entry) =>
-        new(entry.Key, entry.Value.ToArray(), SavedLease.OfSingleKey(entry.Lease)) { Revision = entry.ModRevision };
+        new(entry.Key, entry.Value.ToArray(), SavedLease.OfSingleKey(entry.Lease))
+        {
+            Revision = Math.Max(entry.ModRevision, 0),
+        };
 
     /// <exception cref="PaxiFailedException">Too few replicas have listed their keys.</exception>
     /// <exception cref="DeniedException">The caller may not read.</exception>

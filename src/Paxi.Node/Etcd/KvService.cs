@@ -86,7 +86,7 @@ internal sealed class KvService(Backend backend) : KV.KVBase
         var result = (ConditionalResult)await (_ranges.IsResultTooLarge(reply)
             ? _ranges.ExecuteInPartsAsync(transaction, context)
             : _ranges.CompleteAsync(transaction, backend.Done(reply, isRepeatable: !writes).Store!, context));
-        result = backend.HasKeyLogs ? (ConditionalResult)SingleKeys.WithoutRevisions(result) : result;
+        result = backend.HasTotalOrder ? result : (ConditionalResult)SingleKeys.WithoutRevisions(result);
         return Responses.Of(result, backend.Header(result.Revision));
     }
 

@@ -175,7 +175,7 @@ internal sealed class EventStream(HttpResponse response, Func<long> clock, Cance
         using var json = new Utf8JsonWriter(response.BodyWriter, JsonBody.Options);
         json.WriteStartObject();
         json.WriteKey("key", change.Key);
-        json.WriteNumber("revision", change.Revision);
+        json.WriteNumber("revision", MissingRevisions.Mark(change.Revision));
         if (change.Entry is not null)
         {
             json.WritePropertyName(isText ? EntryJson.Text : EntryJson.Binary);

@@ -22,7 +22,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<K
         request.Authorize(scan);
         await request.ExpectResultAsync(scan);
         var entry = (await store.DoAsync<ScanResult>(scan, request.Aborted)).Entries.SingleOrDefault();
-        if (entry is { ModRevision: 0 } && !isStale && request.May(RangeReader.StartingRevisions(scan)))
+        if (entry is { ModRevision: <= 0 } && !isStale && request.May(RangeReader.StartingRevisions(scan)))
         {
             // The key was written before revisions were enabled, and this call gives it one.
             entry = await store.GetEntryAsync(key, request.Aborted);
@@ -87,7 +87,9 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<K
             }
 
             json.WriteEndArray();
-            json.WriteNumber("revision", scan.Revision > 0 ? scan.Revision : page.Revision);
+
+            // The caller passes this back for the next page, where the API's schema allows no negative number.
+            json.WriteNumber("revision", scan.Revision > 0 ? scan.Revision : Math.Max(page.Revision, 0));
             if (page.HasMore)
             {
                 json.WriteKey("next", page.Entries[^1].Key);

@@ -13,6 +13,7 @@ internal static class TransactionJson
 
     private static readonly JsonDocumentOptions Options = new() { AllowDuplicateProperties = false };
 
+    /// <returns>A transaction whose conditions on locks still need <see cref="LockConditions.ResolveAsync"/>.</returns>
     /// <exception cref="ApiException">The body is not a transaction.</exception>
     public static Conditional Parse(byte[] body, Func<string, string> checkKey)
     {
@@ -59,11 +60,12 @@ internal static class TransactionJson
             {
                 EntryJson.Write(json, entry);
             }
-            else if (one is PutResult)
+            else if (one is PutResult or AddResult or DeleteResult { Deleted: > 0 })
             {
                 json.WriteNumber("revision", one.Revision);
             }
-            else if (one is AddResult sum)
+
+            if (one is AddResult sum)
             {
                 Write(json, sum);
             }
@@ -80,6 +82,11 @@ internal static class TransactionJson
 
     private static Condition ConditionOf(JsonElement item, string key)
     {
+        if (TryGet(item, "lock", out _))
+        {
+            return LockConditions.Unresolved(key, FenceOf(RequireOnly(item, "lock", "fence")));
+        }
+
         RequireOnly(item, "key", "revision", "exists", EntryJson.Text, EntryJson.Binary);
         var comparisons = item.EnumerateObject()
             .Count(static property => !property.NameEquals("key") && property.Value.ValueKind != JsonValueKind.Null);
@@ -130,13 +137,21 @@ internal static class TransactionJson
             ? revision
             : throw new FormatException("revision must be a whole number without quotes or a decimal point");
 
+    private static long FenceOf(JsonElement item)
+    {
+        var isNumber = TryGet(item, "fence", out var number) && number.ValueKind == JsonValueKind.Number;
+        return isNumber && number.TryGetInt64(out var fence) && fence > 0
+            ? fence
+            : throw new FormatException("fence must be the fencing token of the lock, without quotes");
+    }
+
     private static long AmountOf(JsonElement number) =>
         number.ValueKind == JsonValueKind.Number && number.TryGetInt64(out var amount)
             ? amount
             : throw new FormatException($"{AmountRule}, without quotes");
 
     private static string KeyOf(JsonElement item) =>
-        TryGet(item, "key", out var key) && key.ValueKind == JsonValueKind.String
+        (TryGet(item, "key", out var key) || TryGet(item, "lock", out key)) && key.ValueKind == JsonValueKind.String
         && KeyText.Unescape(key.GetRawText().AsSpan()[1..^1]) is { } text
             ? text
             : throw new FormatException("key must be a string");

@@ -68,7 +68,8 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
     {
         if (await request.ReadBodyAsync(MaxTransactionBytes, "a transaction") is { } body)
         {
-            var transaction = TransactionJson.Parse(body, request.CheckKey);
+            var parsed = TransactionJson.Parse(body, request.CheckKey);
+            var transaction = await LockConditions.ResolveAsync(parsed, request, store, hasTotalOrder);
             var reads = transaction.Then.Concat(transaction.Else).OfType<Scan>().Select(static scan => scan.Range);
             await ConnectionMemory.ExpectResultAsync(request.Context, string.Join(' ', reads), transaction);
             var result = await ExecuteAsync(request, transaction);
@@ -213,7 +214,7 @@ internal sealed class WriteRoutes(StoreClient store, IDetachedLocks locks, bool 
             : one;
     }
 
-    /// <summary>Without a total order, only a read shows the revision that a transaction gave a key.</summary>
+    /// <summary>Without a total order, only a read shows a put's revision before the upgrade is finished.</summary>
     private IReadOnlyList<StoreOperation> WithRevisionReads(IReadOnlyList<StoreOperation> branch) => hasTotalOrder
         ? branch
         : [.. branch, .. branch.OfType<Put>().Select(static put => new Scan(KeyRange.Of(put.Key)) { KeysOnly = true })];

@@ -109,15 +109,14 @@ public sealed class AdditionTests
         Assert.Equal(outcome, Replies.Of(command, CommandStatus.Invalid, refusal, from: null!).Outcome);
     }
 
-    /// <summary>The previous release refuses a request whose first byte after the mark is no command.</summary>
     [Fact]
-    public void A_request_announces_a_nested_addition()
+    public void A_nested_addition_is_found()
     {
         var command = new Conditional([], [new Put("\uDCFF", "v")], [new Conditional([], [new Add("k", 1)], [])]);
 
         var request = PendingCommand.Of(command, new TaskCompletionSource<Reply>()).Body;
 
-        Assert.Equal(36, request.Span[StoreRequest.Mark.Length]);
+        Assert.True(StoreRequest.AsksForRevisions(request));
         Assert.Equal(Stores.Body(command), StoreRequest.CommandOf(request).ToArray());
         Assert.True(StoreBodies.Adds(Stores.Body(command)));
         Assert.False(StoreBodies.Adds(Stores.Body(new Conditional([], [new Put("k", Stores.Body(command))], []))));

@@ -49,7 +49,7 @@ public sealed class ScanTests
 
             var first = await reader.ScanPageAsync(scan with { KeysOnly = true }, default);
             Assert.Equal((3, true, ScanResult.Uncounted), (first.Entries.Count, first.HasMore, first.Count));
-            Assert.Equal(0, first.Revision);
+            Assert.Equal(StoreResult.NoRevision, first.Revision);
             Assert.All(first.Entries, entry => Assert.True(entry.Value.IsEmpty));
         }
 
@@ -130,7 +130,8 @@ public sealed class ScanTests
         foreach (var mode in new[] { ReadMode.Log, ReadMode.Log, ReadMode.Any })
         {
             var entries = (await reader.ScanPageAsync(new Scan(Jobs) { Mode = mode }, default)).Entries;
-            Assert.Equal((0, written, 3), (entries[0].ModRevision, entries[1].ModRevision, entries[1].Version));
+            Assert.Equal(StoreResult.NoRevision, entries[0].ModRevision);
+            Assert.Equal((written, 3), (entries[1].ModRevision, entries[1].Version));
             store.Advance(2);
         }
     }

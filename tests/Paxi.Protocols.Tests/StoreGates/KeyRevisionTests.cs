@@ -51,7 +51,7 @@ public sealed class KeyRevisionTests
     {
         using var store = new StoreCluster("wpaxos");
         Send(store, store.Client, new Set("k", Value), new Set("k", Value));
-        Assert.Equal((0, 0, 1), Numbers(store));
+        Assert.Equal((StoreResult.NoRevision, StoreResult.NoRevision, 1), Numbers(store));
 
         Assert.False(store.Do<ConditionalResult>(PutIf(Condition.ModifiedAt("k", 0))).Succeeded);
         Assert.Equal((1, 1, 1), Numbers(store));
@@ -67,7 +67,7 @@ public sealed class KeyRevisionTests
         var result = store.Do<ConditionalResult>(
             new Conditional([Condition.ModifiedAt("k", 2)], [new Put("k", Value), new Put("b", Value), Read], []));
 
-        Assert.Equal(0, result.Revision);
+        Assert.Equal(StoreResult.NoRevision, result.Revision);
         Assert.Equal(3, ((ScanResult)result.Results[2]).Entries[0].ModRevision);
     }
 
@@ -81,7 +81,7 @@ public sealed class KeyRevisionTests
         var line = store.Refused(new Put("k", Value), StoreFault.NotBegun);
         Assert.Contains("needs every voter, and replica 1.3 has not answered", line, StringComparison.Ordinal);
         var created = store.Do<ConditionalResult>(PutIf(Condition.Absent("k")));
-        Assert.Equal((true, 0), (created.Succeeded, created.Revision));
+        Assert.Equal((true, StoreResult.NoRevision), (created.Succeeded, created.Revision));
 
         store.Cluster.Node("1.3").Start();
         store.Advance(2);

@@ -100,7 +100,7 @@ public sealed class KeyWatchRunTests
     {
         (WatchBug.TakesRevisionZeroForADelete, KeyPage page) =>
             page with { Keys = [.. page.Keys.Where(static key => key.Entry is not { ModRevision: 0 })] },
-        (WatchBug.TakesRevisionZeroForADelete, ScanResult { Revision: 0 } found) => found with { Entries = [] },
+        (WatchBug.TakesRevisionZeroForADelete, ScanResult { Revision: <= 0 } found) => found with { Entries = [] },
         (WatchBug.IgnoresDeletesInARescan, KeyPage page) =>
             page with { Keys = [.. page.Keys.Where(static key => key.Entry is not { Version: 0 })] },
         (WatchBug.IgnoresDeletesInARescan, ScanResult { Entries: [] } found) => found with { Revision = 0 },

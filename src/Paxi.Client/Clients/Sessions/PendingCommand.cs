@@ -243,7 +243,7 @@ internal sealed class PendingCommand
         var writer = s_writer ??= new WireWriter();
         writer.Clear();
         StoreRequest.WritePrefix(command, writer);
-        KeyValueCodec.Write(command, writer);
+        KeyValueCodec.Write(command is Conditional guarded ? ClientConditions.Prepare(guarded) : command, writer);
         if (writer.Length > MaxReusedWriterBytes)
         {
             // The writer is not used again, so the command can keep its buffer unless much of that is unused.

@@ -80,8 +80,10 @@ internal static class Replies
     {
         try
         {
-            return KeyValueCodec.ReadResult(command.Command!, body) with
+            var reply = KeyValueCodec.ReadResult(command.Command!, body);
+            return reply with
             {
+                Store = command.Command is StoreOperation ? MissingRevisions.Mark(reply.Store!) : reply.Store,
                 Slot = from.Slot,
                 Ballot = from.Ballot,
                 Executed = from.Executed,

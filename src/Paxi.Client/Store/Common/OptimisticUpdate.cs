@@ -61,7 +61,7 @@ internal static class OptimisticUpdate
         null => Condition.Absent(key),
 
         // The protocol has no revisions, or has not enabled them yet.
-        { ModRevision: 0 } => Condition.Holds(key, entry.Value),
+        { ModRevision: <= 0 } => Condition.Holds(key, entry.Value),
         _ => Condition.ModifiedAt(key, entry.ModRevision),
     };
 

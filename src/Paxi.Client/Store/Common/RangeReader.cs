@@ -40,6 +40,8 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
 
     public async Task<ScanResult> PageAsync(Scan scan, CancellationToken cancellation)
     {
+        // A caller passes the revision of one page to the next, whether or not the protocol has one.
+        scan = scan is { Revision: StoreResult.NoRevision, Range.IsSingle: false } ? scan with { Revision = 0 } : scan;
         if (!_hasNoOrder || scan.Range.IsSingle)
         {
             try
@@ -53,9 +55,10 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         }
 
         ThrowIfUnsupported(scan);
-        return scan.CountOnly
+        var page = scan.CountOnly
             ? await CountAsync(scan, cancellation).ConfigureAwait(false)
             : await ReadAsync(scan, cancellation).ConfigureAwait(false);
+        return page with { Revision = StoreResult.NoRevision };
     }
 
     /// <summary>All pages of a scan in the order of keys, at the revision of the first if there is one.</summary>
@@ -145,7 +148,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
                     return new ScanResult(entries, ScanResult.Uncounted, HasMore: true);
                 }
 
-                entries.Add(entry);
+                entries.Add(MissingRevisions.Mark(entry));
                 bytes += entry.Key.Length + entry.Value.Length;
             }
 

@@ -88,10 +88,5 @@ internal sealed class KeyLock(string name)
     private Condition[] StateIs(LockRecord? record) =>
         record is null ? [Condition.Absent(State)] : BeginsWith(record.Identity);
 
-    /// <summary>
-    /// The store cannot test for a prefix, so this tests <c>prefix &lt; value &lt; prefix + '!'</c>. A space follows
-    /// the prefix in the record, and '!' is the next character after the space.
-    /// </summary>
-    private Condition[] BeginsWith(string prefix) =>
-        [ValueIs(State, Relation.Greater, prefix), ValueIs(State, Relation.Less, prefix + '!')];
+    private Condition[] BeginsWith(string prefix) => ClientConditions.BeginsWith(KeyRange.Of(State), prefix);
 }

@@ -206,10 +206,15 @@ internal sealed class KeyLockClient
         }
     }
 
-    /// <summary>CreateRevision is the fencing token, and Version counts the leader's values.</summary>
+    /// <summary>
+    /// CreateRevision is the fencing token (<see cref="ClientConditions"/>), and Version counts the leader's values.
+    /// There is no lease, but a put with the lease 0 would make its key permanent, so the store must refuse this one.
+    /// </summary>
     private static StoreEntry? EntryOf(LockView view, LockRecord? leader) => leader is null
         ? null
-        : new(view.Keys.State, leader.Value, CreateRevision: leader.Fence, ModRevision: 0, leader.Version, Lease: 0);
+        : new(
+            view.Keys.State, leader.Value, CreateRevision: leader.Fence, ModRevision: StoreResult.NoRevision,
+            leader.Version, Lease: StoreResult.NoRevision);
 
     private static PaxiException Fault(Reply reply) =>
         StoreClient.Fault(reply.Store is StoreRefusal { Fault: StoreFault.NoOrder }

@@ -86,7 +86,7 @@ internal sealed class LeaseStart(StoreClientBase store, StoreOperation operation
         var entries = (await DoAsync<ScanResult>(scan).ConfigureAwait(false)).Entries;
 
         // A key that was written before revisions were enabled has none yet.
-        if (entries is [{ ModRevision: 0 }])
+        if (entries is [{ ModRevision: <= 0 }])
         {
             var counted = await DoAsync<ConditionalResult>(RangeReader.StartingRevisions(scan)).ConfigureAwait(false);
             entries = ((ScanResult)counted.Results[0]).Entries;

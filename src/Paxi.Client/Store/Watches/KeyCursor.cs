@@ -318,7 +318,7 @@ internal sealed class KeyCursor
     private WatchBatch? OnKeyRead(ScanResult found)
     {
         var entry = found.Entries is [var present] ? present : null;
-        var batch = Report([new KeyChange(_keysToCheck.Dequeue(), found.Revision, entry, null)]);
+        var batch = Report([new KeyChange(_keysToCheck.Dequeue(), Math.Max(found.Revision, 0), entry, null)]);
         CheckNext();
         return batch;
     }

@@ -24,6 +24,11 @@ internal sealed class WatchManager(StoreClientBase store)
         KeyRange range, WatchOptions options, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(options);
+        if (MissingRevisions.IsMissing(options.FromRevision))
+        {
+            throw StoreRefusedException.Of(StoreFault.NoOrder, $"the watch cannot start: {MissingRevisions.Rule}");
+        }
+
         ArgumentOutOfRangeException.ThrowIfNegative(options.FromRevision);
         if (options.ProgressInterval is { } interval)
         {
@@ -53,12 +58,16 @@ internal sealed class WatchManager(StoreClientBase store)
         // The bounds become keys of a dictionary, and the caller may reuse its arrays.
         range = new KeyRange(range.Start.ToArray(), range.End.ToArray());
         using var watch = await OpenAsync(range, options, cancellation).ConfigureAwait(false);
-        yield return watch.FirstBatch;
+        yield return Marked(watch.FirstBatch);
         while (true)
         {
-            yield return await watch.NextAsync().ConfigureAwait(false);
+            yield return Marked(await watch.NextAsync().ConfigureAwait(false));
         }
     }
+
+    private WatchBatch Marked(WatchBatch batch) => IsPerKey
+        ? batch with { Changes = [.. batch.Changes.Select(MissingRevisions.Mark)], Revision = StoreResult.NoRevision }
+        : batch;
 
     private async Task<Watch> OpenAsync(KeyRange range, WatchOptions options, CancellationToken cancellation)
     {

@@ -41,8 +41,8 @@ public sealed record WatchOptions
 /// Changes in order. A batch holds complete revisions, unless one revision is larger than a page. The last part of such
 /// a revision may be empty.
 /// </summary>
-/// <param name="Revision">All changes up to this revision have now been reported. It is 0 in per-object
-/// protocols, which have no revision of the store.</param>
+/// <param name="Revision">All changes up to this revision have now been reported. Per-object protocols have no
+/// revision of the store, and give <see cref="StoreResult.NoRevision"/>.</param>
 public sealed record WatchBatch(IReadOnlyList<KeyChange> Changes, long Revision)
 {
     /// <summary>

@@ -29,6 +29,9 @@ internal sealed class StoreExecutor
     private readonly MaintenanceExecutor _maintenance;
     private readonly Queue<bool> _conditionResults = [];
     private readonly List<int> _deleted = [];
+
+    /// <summary>The puts, additions and deletes that the command has executed, in order.</summary>
+    private readonly List<StoreOperation> _writes = [];
     private readonly byte[] _key = new byte[KeyValueStore.MaxLargeKeyBytes];
 
     /// <param name="owner">The store whose limits apply.</param>
@@ -117,6 +120,12 @@ internal sealed class StoreExecutor
                 break;
         }
 
+        if (command is Conditional { ReportsRevisions: true } && onlyKey is null)
+        {
+            WriteRevisionsOfWrites();
+        }
+
+        _writes.Clear();
         _store.Commit();
         result.WriteVarUInt((ulong)(onlyKey is { } key ? _owner.RevisionOf(key).Mod : _store.Revision));
         result.Write(_budget.Result.WrittenSpan);
@@ -134,6 +143,7 @@ internal sealed class StoreExecutor
         }
         catch (InvalidCommandException)
         {
+            _writes.Clear();
             _store.Undo();
             _scanner.ClearIndexes();
             throw;
@@ -162,9 +172,22 @@ internal sealed class StoreExecutor
                 foreach (var part in holds ? conditional.Then : conditional.Else)
                 {
                     Execute(part);
+                    if (part is not (Scan or Conditional))
+                    {
+                        _writes.Add(part);
+                    }
                 }
 
                 break;
+        }
+    }
+
+    private void WriteRevisionsOfWrites()
+    {
+        foreach (var write in _writes)
+        {
+            var key = write is DeleteRange delete ? delete.Range : KeyRange.Of(Conditions.KeyOf(write));
+            _budget.WriteNumber(_store.PerKey.RecordOf(key.Start.Span).Metadata.Mod);
         }
     }
 

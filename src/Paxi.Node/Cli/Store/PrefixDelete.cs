@@ -84,6 +84,7 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
         var hasBegun = false;
         var deletion = await call.DeleteKeyByKeyAsync(range, ReportProgress);
         _deleted = deletion.Deleted;
+        _revision = StoreResult.NoRevision;
         return deletion.Stop switch
         {
             null => call.Done($"deleted {_deleted}", Write),

@@ -86,7 +86,7 @@ internal static class RevisionSubcommands
                 .GetAsyncEnumerator(deadline.Token);
             await batches.MoveNextAsync();
             deadline.CancelAfter(Timeout.InfiniteTimeSpan);
-            context.Error.WriteLine(from == 0 && batches.Current.Revision == 0
+            context.Error.WriteLine(from == 0 && batches.Current.Revision <= 0
                 ? "watching; each key has its own revisions"
                 : $"watching from revision {Math.Max(from, batches.Current.Revision + 1)}");
             var wasStale = false;

@@ -101,7 +101,7 @@ internal sealed class ScanOptions
             {
                 Range = scan.RangeAfter(page.Entries[^1].Key),
                 Limit = Math.Max(0, scan.Limit - page.Entries.Count),
-                Mode = scan.Revision == 0 ? scan.Mode : ReadMode.Log,
+                Mode = scan.Revision <= 0 ? scan.Mode : ReadMode.Log,
             };
             page = await call.ScanAsync(scan);
             yield return page.Entries;

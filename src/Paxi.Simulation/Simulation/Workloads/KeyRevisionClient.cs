@@ -165,6 +165,7 @@ internal sealed class KeyRevisionClient(
 
     private void RecordRevision(string key, long revision, ReadOnlyMemory<byte>? value, long minRevision)
     {
+        revision = Math.Max(revision, 0);
         _lastSeen[key] = (revision, value);
         Check.Saw(key, revision, HistoryCommands.Text(value), minRevision);
         context.Cluster.Coverage["revisions of keys seen"] += revision > 0 ? 1 : 0;
