@@ -28,6 +28,9 @@ internal sealed class LearnerSnapshots : IDisposable
     /// <summary>The pending checkpoint request, with the slot to cover. A later request replaces it.</summary>
     private (IActorRef Sender, long Slot, bool Erases)? _request;
 
+    /// <summary>The snapshots before this slot may have results that were dropped to erase their values.</summary>
+    private long _firstErasedSlot;
+
     public LearnerSnapshots(
         ReplicaContext context, LogOptions options, IRoleHost host, AppliedState applied, IDivergenceRepair repair)
     {
@@ -76,6 +79,7 @@ internal sealed class LearnerSnapshots : IDisposable
     {
         Store.Follow(previousEpoch.Store);
         _schedule.Follow(previousEpoch._schedule);
+        _firstErasedSlot = previousEpoch._firstErasedSlot;
     }
 
     public void EndEpoch()
@@ -128,7 +132,17 @@ internal sealed class LearnerSnapshots : IDisposable
     /// <summary>Answers a <see cref="CheckpointRequest"/> when the current state is durable.</summary>
     public void OnRequest(IActorRef sender, bool erases)
     {
+        if (erases && _applied.State.DropValuesInResults())
+        {
+            _firstErasedSlot = Math.Max(_applied.Slot, Store.LastSlot + 1);
+        }
+
         _request = (sender, _applied.Slot, erases);
+        if (erases && _firstErasedSlot > _applied.Slot)
+        {
+            AnswerRequest(new CheckpointFailed(JournalCompacted.NeedsNewSlot));
+        }
+
         ServeRequest();
     }
 
@@ -136,6 +150,11 @@ internal sealed class LearnerSnapshots : IDisposable
     /// <param name="isInstall">Whether the state is ahead of the log, so that execution must wait.</param>
     public void Write(bool isInstall)
     {
+        if (isInstall)
+        {
+            FailErasure();
+        }
+
         _schedule.Begin();
         Store.Write(_applied.Slot, _applied.Ballot, _applied.State, isInstall, _host.Self);
         ReportAvailability();
@@ -144,6 +163,7 @@ internal sealed class LearnerSnapshots : IDisposable
     /// <summary>Commits a downloaded snapshot whose chunks have all been sent to the journal.</summary>
     public void Install(SnapshotHeader header, int chunkBytes)
     {
+        FailErasure();
         _schedule.Install(header.Length);
         Store.Install(header, chunkBytes, _host.Self);
     }
@@ -190,7 +210,11 @@ internal sealed class LearnerSnapshots : IDisposable
             return;
         }
 
-        if (Store.DurableSlot >= slot)
+        if (erases && Store.DurableSlot >= slot && Store.NeededFrom < slot)
+        {
+            AnswerRequest(new CheckpointFailed("a peer has been downloading an older snapshot; try again later"));
+        }
+        else if (Store.DurableSlot >= slot)
         {
             if (erases)
             {
@@ -211,6 +235,15 @@ internal sealed class LearnerSnapshots : IDisposable
         else
         {
             AnswerRequest(new CheckpointFailed("the replica is repairing its state"));
+        }
+    }
+
+    /// <summary>The state of a peer has the results that this replica has dropped.</summary>
+    private void FailErasure()
+    {
+        if (_request is { Erases: true })
+        {
+            AnswerRequest(new CheckpointFailed("the replica is catching up from a peer's snapshot; try again later"));
         }
     }
 

@@ -11,7 +11,12 @@ namespace Paxi.Actors.Replicas;
 internal sealed record CompactJournal : INoSerializationVerificationNeeded;
 
 /// <param name="Error">Null if the journal was compacted, or is in memory.</param>
-internal sealed record JournalCompacted(string? Error) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+internal sealed record JournalCompacted(string? Error) : INoSerializationVerificationNeeded, IDeadLetterSuppression
+{
+    /// <summary>Snapshots are stored by slot, so one cannot be replaced before the log has grown.</summary>
+    public const string NeedsNewSlot = "the newest snapshot may have deleted values, and only a later entry of the log "
+        + "can replace it; try again when the cluster has a quorum";
+}
 
 /// <summary>
 /// Shrinks the journal, and so the memory that a restart needs, after the store has shrunk. Snapshots and RocksDB's own

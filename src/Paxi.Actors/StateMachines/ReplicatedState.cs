@@ -91,6 +91,13 @@ public class ReplicatedState
 
     private byte[] Header => SnapshotPrefix.Of(_guard?.Version ?? 1);
 
+    /// <summary>
+    /// Drops the stored results that may contain a value of the key-value store, which may have been deleted since. A
+    /// retry of such a command then ends as <see cref="CommandStatus.ResultDropped"/>.
+    /// </summary>
+    /// <returns>Whether there was one.</returns>
+    internal bool DropValuesInResults() => IWrappedMachine.StoreWithin(Machine) is not null && _sessions.DropValues();
+
     /// <summary>Executes the commands of all blocks, each at most once.</summary>
     /// <param name="batch">The decided batch. A no-op has no results.</param>
     /// <param name="wantsResults">False if no client waits. The returned list is then empty.</param>

@@ -151,6 +151,21 @@ internal sealed class Session
             "a session counts the bytes of its results", $"session {Id} counts {HeldBytes} and holds none");
     }
 
+    /// <summary>Drops the results that may contain a value of the key-value store.</summary>
+    public void DropValues()
+    {
+        foreach (ref var entry in _entries.AsSpan(_first, Count))
+        {
+            if (entry.Status == CommandStatus.Done && MayHaveValue(_bytes.AsSpan(entry.Offset, entry.Length)))
+            {
+                HeldBytes -= entry.Length;
+                entry = new Entry(entry.Sequence, 0, 0, CommandStatus.ResultDropped);
+            }
+        }
+
+        ShrinkIfSparse();
+    }
+
     /// <summary>The entry at an index, where 0 is the lowest sequence number.</summary>
     public (long Sequence, CommandStatus Status, ReadOnlyMemory<byte> Result) this[int index]
     {
@@ -236,6 +251,13 @@ internal sealed class Session
         }
 
         (_bytes, _usedBytes) = (packed, used);
+    }
+
+    /// <summary>Most writes return only a revision, which is a varint, and flags.</summary>
+    private static bool MayHaveValue(ReadOnlySpan<byte> result)
+    {
+        var afterRevision = result.IndexOfAnyInRange((byte)0, (byte)0x7F) + 1;
+        return result[afterRevision..].ContainsAnyExceptInRange((byte)0, (byte)1);
     }
 
     /// <summary>An empty result has offset 0, because the buffer may be released while its entry remains.</summary>

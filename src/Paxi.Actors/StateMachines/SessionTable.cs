@@ -108,6 +108,22 @@ internal sealed class SessionTable(SessionLimits limits)
         }
     }
 
+    /// <inheritdoc cref="Session.DropValues"/>
+    /// <returns>Whether there was one.</returns>
+    public bool DropValues()
+    {
+        var before = _heldBytes;
+        foreach (var session in _withResults.ToArray())
+        {
+            _captured?.Save(session);
+            var oldHeldBytes = session.HeldBytes;
+            session.DropValues();
+            OnResultsChanged(session, oldHeldBytes);
+        }
+
+        return _heldBytes < before;
+    }
+
     /// <summary>The table, in the form above.</summary>
     public void Write(IBufferWriter<byte> writer)
     {

@@ -1,6 +1,8 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Grpc.Core;
 using Paxi.Actors;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
@@ -21,6 +23,8 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
     public const string Version = "3.6.0";
 
     private static readonly TimeSpan s_defragmentTimeout = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan s_slotTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_slotPollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Snapshots have their own budget, because they may take minutes and must not block reads.</summary>
     private readonly LargeResponses _snapshots = new();
@@ -121,23 +125,23 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
     public override Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context) =>
         StoreHash.ComputeAsync(backend, Math.Max(0, request.Revision), context.CancellationToken);
 
-    /// <summary>Compacts the journal of this replica, which keeps serving and needs no quorum for that.</summary>
+    /// <summary>Compacts the journal of this replica, which keeps serving and rarely needs a quorum for that.</summary>
     public override async Task<HeaderResponse> Defragment(Nothing request, ServerCallContext context)
     {
         var header = await backend.CurrentHeaderAsync(context);
-        try
+        var error = await CompactJournalAsync(context);
+        if (error == JournalCompacted.NeedsNewSlot)
         {
-            var result = await backend.Access.Replica
-                .Ask<JournalCompacted>(new CompactJournal(), s_defragmentTimeout, context.CancellationToken)
-                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            return result.Error is null
-                ? new HeaderResponse { Header = header }
-                : throw Errors.Of(StatusCode.Unavailable, $"paxi: the journal was not compacted: {result.Error}");
+            // The first run has dropped the values from memory, and the second one adds a slot.
+            error = await CompactJournalAsync(context);
         }
-        catch (AskTimeoutException)
+
+        if (error is not null)
         {
-            throw NoAnswer;
+            throw Errors.Of(StatusCode.Unavailable, $"paxi: the journal was not compacted: {error}");
         }
+
+        return new HeaderResponse { Header = header };
     }
 
     public override Task Snapshot(Nothing request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context) =>
@@ -149,4 +153,38 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
                 .WriteAsync(new Scan(KeyRange.All) { Mode = backend.Linearizable }, cancellation);
             await file.SealAsync(cancellation);
         });
+
+    /// <returns>Null if it has succeeded.</returns>
+    private async Task<string?> CompactJournalAsync(ServerCallContext context)
+    {
+        if (backend.HasTotalOrder)
+        {
+            await TryExecuteNewSlotAsync(context);
+        }
+
+        try
+        {
+            var result = await backend.Access.Replica
+                .Ask<JournalCompacted>(new CompactJournal(), s_defragmentTimeout, context.CancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            return result.Error;
+        }
+        catch (AskTimeoutException)
+        {
+            throw NoAnswer;
+        }
+    }
+
+    /// <summary>Reads through the log, and waits briefly for this replica, which then has all earlier deletes.</summary>
+    private async Task TryExecuteNewSlotAsync(ServerCallContext context)
+    {
+        var read = new GetStoreStatus { Mode = ReadMode.Log, Timeout = s_slotTimeout };
+        var slot = (await backend.Client.SendAsync(read, context.CancellationToken)).Slot;
+        var began = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(began) < s_slotTimeout
+            && (await backend.ReadLocalStatusAsync(context)).Executed < slot)
+        {
+            await Task.Delay(s_slotPollInterval, context.CancellationToken);
+        }
+    }
 }

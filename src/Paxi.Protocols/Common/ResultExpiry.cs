@@ -45,13 +45,19 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
     private long _bytes;
     private long _largeBytes;
 
+    /// <summary>How many of the next visits are due at once, and drop every result.</summary>
+    private int _droppingVisits;
+
     /// <summary>A role that takes this instance over from an earlier epoch replaces the callback.</summary>
     public Func<ObjectKey, ResultMark, int> Expire { private get; set; } = expire;
 
     public bool IsFull => _bytes > MaxBytes;
 
+    /// <summary>Whether results remain that <see cref="DropAll"/> has made due.</summary>
+    public bool IsDropping => _droppingVisits > 0;
+
     /// <summary>Whether <see cref="Run"/> has work to do.</summary>
-    public bool IsDue => _visits.TryPeek(out var first) && (IsFull || first.Due <= now());
+    public bool IsDue => _visits.TryPeek(out var first) && (IsFull || IsDropping || first.Due <= now());
 
     /// <exception cref="ArgumentException">The setting is out of range.</exception>
     public static TimeSpan RetentionOf(Config paxi) =>
@@ -76,6 +82,9 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
         }
     }
 
+    /// <summary>Makes the next runs drop all results that are held now.</summary>
+    public void DropAll() => _droppingVisits = _visits.Count;
+
     /// <summary>Visits a limited number of the objects that are due. Returns the bytes of results dropped.</summary>
     public long Run()
     {
@@ -94,7 +103,8 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
             }
 
             var (key, _, last) = _visits.Dequeue();
-            var mark = IsFull ? new ResultMark { CoversAll = true } : last ?? new ResultMark();
+            var mark = IsFull || IsDropping ? new ResultMark { CoversAll = true } : last ?? new ResultMark();
+            _droppingVisits = Math.Max(_droppingVisits - 1, 0);
             _bytesByKey.Remove(key, out var held);
             UpdateTotals(key, held, 0);
             work += BytesPerVisit + held + Expire(key, mark);

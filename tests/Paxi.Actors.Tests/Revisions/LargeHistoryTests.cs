@@ -92,10 +92,10 @@ public sealed class LargeHistoryTests
         var (random, log) = (new Random(1), new ChangeLog());
         Append(1500);
         log.Forget(100);
-        var expected = Concatenate(log.Read());
+        var expected = Concatenate(log.View().Read(log.First));
 
         log.IsCaptured = true;
-        var captured = log.Read();
+        var captured = log.View().Read(log.First);
         log.Forget(1400);
         log.Drop(1400);
         Append(1500);
@@ -187,7 +187,7 @@ public sealed class LargeHistoryTests
             AssertWrites(expected[number].WithoutBefore, log[number], withBefore: false);
         }
 
-        Assert.True(all.WrittenSpan.SequenceEqual(Concatenate(log.Read())));
+        Assert.True(all.WrittenSpan.SequenceEqual(Concatenate(log.View().Read(log.First))));
         Assert.Equal(all.Length + ((log.End - log.First) * ChangeLog.Overhead), log.Bytes);
     }
 

@@ -87,6 +87,38 @@ public sealed class RevisionsTests
         IEnumerable<int> Versions() => store.Send(new GetHistory("k")).Versions!.Select(value => value.Length - size);
     }
 
+    [Theory]
+    [InlineData(20)]
+    [InlineData(10_000)]
+    public void A_snapshot_has_no_compacted_value_and_keeps_the_size_of_the_store(int size)
+    {
+        var store = Begun();
+        foreach (var value in (string[])["compacted", "readable", "current"])
+        {
+            store.Send(new Set("k", value.PadRight(size)));
+        }
+
+        store.Do<StoreResult>(new Compact(3));
+        var (snapshot, bytes) = (store.Snapshot(), store.ContentBytes);
+        using var parts = store.BeginSnapshot();
+        store.Put("k");
+        store.Do<StoreResult>(new Compact(5));
+        var captured = new System.Buffers.ArrayBufferWriter<byte>();
+        while (parts.Write(captured, 16))
+        {
+            store.Put("other");
+        }
+
+        var restored = new KeyValueStore();
+        restored.ReadSnapshot(snapshot);
+        Assert.Equal(snapshot, captured.WrittenSpan.ToArray());
+        Assert.Equal(-1, captured.WrittenSpan.IndexOf("compacted"u8));
+        Assert.Equal(bytes, restored.ContentBytes);
+        Assert.Equal(
+            [Bytes("readable".PadRight(size)), Bytes("current".PadRight(size))],
+            restored.Send(new GetHistory("k")).Versions!.Select(static value => value.ToArray()));
+    }
+
     [Fact]
     public void A_full_history_hides_no_version_until_a_client_compacts()
     {

@@ -37,14 +37,13 @@ public sealed class EmptiedStoreTests
             response.EnsureSuccessStatusCode();
         }
 
-        // A session keeps the previous value that a delete has returned, until its next command.
-        await cluster.PutAsync(1, "next", "value");
+        // The session has the previous value that the last delete has returned.
         await CompactAsync();
         await cluster.AbortAsync(1);
         Assert.Empty(FilesWithSecret());
 
         await cluster.StartAsync(1);
-        Assert.Equal("value", await cluster.GetAsync(1, "next"));
+        Assert.Equal(new string('x', ValueBytes), await cluster.GetAsync(1, "kept"));
 
         async Task CompactAsync() => Assert.Null((await cluster[1].System.ActorSelection("/user/replica")
             .Ask<JournalCompacted>(new CompactJournal(), TimeSpan.FromMinutes(1))).Error);

@@ -44,6 +44,9 @@ internal sealed class CapturedKeys : ISnapshotParts
         _saved = new uint[(_end >> PageBits) + 1];
     }
 
+    /// <summary>It must answer for the time of the snapshot. Null if no version is hidden.</summary>
+    public VisibleVersions? Visible { private get; set; }
+
     /// <summary>Saves the key with that number, which is about to be changed or deleted.</summary>
     public void Save(int number)
     {
@@ -66,9 +69,9 @@ internal sealed class CapturedKeys : ISnapshotParts
         {
             var versions = _table.VersionsOf(number);
             var key = _table.KeyOf(number);
-            if (_slots?.Read(number).Metadata is { } metadata)
+            if (_slots?.Read(number) is { } slot)
             {
-                key = (byte[])[.. key, .. MemoryMarshal.AsBytes(new ReadOnlySpan<KeyMetadata>(in metadata))];
+                key = (byte[])[.. key, .. MemoryMarshal.AsBytes(new ReadOnlySpan<KeySlot>(in slot))];
             }
 
             saved = 1 + _records.Add(key, versions.Ring is { } ring ? new Versions(ring.Copy()) : versions);
@@ -92,16 +95,17 @@ internal sealed class CapturedKeys : ISnapshotParts
             var (records, record) = saved == 0 ? (_table.Records, _table.RecordOf(number)) : (_records, saved - 1);
             key = records.KeyOf(record);
             var versions = records.VersionsOf(record);
-            var metadata = _slots?.Read(number).Metadata;
-            if (metadata is not null && saved != 0)
+            var slot = _slots?.Read(number);
+            if (slot is not null && saved != 0)
             {
-                metadata = MemoryMarshal.Read<KeyMetadata>(key[^Unsafe.SizeOf<KeyMetadata>()..]);
-                key = key[..^Unsafe.SizeOf<KeyMetadata>()];
+                slot = MemoryMarshal.Read<KeySlot>(key[^Unsafe.SizeOf<KeySlot>()..]);
+                key = key[..^Unsafe.SizeOf<KeySlot>()];
             }
 
+            var metadata = slot?.Metadata;
             part.WriteBytes(key);
             metadata?.Write(part);
-            versions.Write(part);
+            versions.Write(part, slot?.LastChange ?? 0, Visible);
             written += BufferWriting.SizeOfBytes(key.Length) + (metadata?.Size ?? 0) + 1 + versions.Size;
         }
 
@@ -113,6 +117,7 @@ internal sealed class CapturedKeys : ISnapshotParts
     public void Dispose()
     {
         (_saved, _pages, _records, _end, _keysLeft, _order) = ([], new Slabs(), new KeyRecords(), 0, 0, default);
+        Visible = null;
         _release?.Invoke();
         _release = null;
     }

@@ -164,14 +164,14 @@ internal sealed class StoredKeys
 
     /// <summary>Writes the number of keys and each key with its versions, in their order.</summary>
     /// <param name="slots">For a store with revisions: the metadata, which is written after each key.</param>
-    public void Write(IBufferWriter<byte> writer, Segments<KeySlot>? slots = null)
+    public void Write(IBufferWriter<byte> writer, Segments<KeySlot>? slots = null, VisibleVersions? visible = null)
     {
         writer.WriteVarUInt((ulong)Count);
         for (var cursor = _order.Read(); cursor.TryNext(out var number);)
         {
             writer.WriteBytes(_table.KeyOf(number));
             slots?.Read(number).Metadata.Write(writer);
-            _table.VersionsOf(number).Write(writer);
+            _table.VersionsOf(number).Write(writer, slots?.Read(number).LastChange ?? 0, visible);
         }
     }
 
@@ -180,10 +180,16 @@ internal sealed class StoredKeys
     /// would write now.
     /// </summary>
     /// <exception cref="InvalidOperationException">The previous snapshot has not been disposed of.</exception>
-    public CapturedKeys Capture(Segments<KeySlot>? slots = null) => _captured = _captured is null
-        ? new CapturedKeys(_table, _order.Capture(), slots, ReleaseCapture)
-        : throw new InvalidOperationException(
-            "only one snapshot can be open at a time; dispose of the previous one first");
+    public CapturedKeys Capture(Segments<KeySlot>? slots = null, VisibleVersions? visible = null)
+    {
+        if (_captured is not null)
+        {
+            throw new InvalidOperationException(
+                "only one snapshot can be open at a time; dispose of the previous one first");
+        }
+
+        return _captured = new CapturedKeys(_table, _order.Capture(), slots, ReleaseCapture) { Visible = visible };
+    }
 
     private void Replace(int number, Versions before, Versions versions)
     {

@@ -58,7 +58,7 @@ internal sealed class ChangeLog
     /// <summary>The size of the changes that are not compacted. It depends only on the state.</summary>
     public long Bytes => BytesFrom(First);
 
-    /// <summary>While this is set, what <see cref="Read"/> refers to is neither reused nor cleared.</summary>
+    /// <summary>While this is set, what <see cref="View"/> refers to is neither reused nor cleared.</summary>
     public bool IsCaptured
     {
         get => _capturedEnd > 0;
@@ -189,22 +189,29 @@ internal sealed class ChangeLog
     }
 
     /// <summary>
-    /// The changes that are uncompacted now, with length prefixes, as consecutive slices of memory. The log may change
-    /// during the enumeration only while <see cref="IsCaptured"/> is set.
+    /// A view of the changes that are uncompacted now. The log may change during its use only while
+    /// <see cref="IsCaptured"/> is set.
     /// </summary>
-    public IEnumerable<ReadOnlyMemory<byte>> Read()
+    public ChangeLog View()
     {
         var view = new ChangeLog { First = First, End = End, _firstPage = _firstPage, _firstChunk = _firstChunk };
         view._pages.AddRange(_pages);
         view._large.AddRange(_large);
         view._chunks.AddRange(_chunks.Select(static chunk => new Chunk(chunk.Bytes) { Used = chunk.Used }));
-        return view.Pieces();
+        return view;
     }
 
-    private IEnumerable<ReadOnlyMemory<byte>> Pieces()
+    /// <summary>The changes of a <see cref="View"/> with length prefixes, as consecutive slices of memory.</summary>
+    /// <param name="first">The changes before this one have zeros in place of the value that they replaced.</param>
+    public IEnumerable<ReadOnlyMemory<byte>> Read(long first)
     {
-        var (index, offset) = First == End ? (_chunks.Count, 0) : (At(First).Chunk - _firstChunk, At(First).Offset);
-        foreach (var (chunk, at, value) in OmittedValues())
+        for (var number = First; number < first; number++)
+        {
+            yield return WithoutPreviousValue(number);
+        }
+
+        var (index, offset) = first == End ? (_chunks.Count, 0) : (At(first).Chunk - _firstChunk, At(first).Offset);
+        foreach (var (chunk, at, value) in OmittedValues(first))
         {
             for (; index < chunk; index++, offset = 0)
             {
@@ -222,10 +229,21 @@ internal sealed class ChangeLog
         }
     }
 
-    /// <summary>The large values in order, each with the index of its chunk and its offset there.</summary>
-    private IEnumerable<(int Chunk, int Offset, byte[] Value)> OmittedValues()
+    private byte[] WithoutPreviousValue(long number)
     {
-        for (var number = First; number < End; number++)
+        var change = this[number];
+        var writer = new WireWriter(BufferWriting.SizeOfBytes(change.Size(withBefore: true)));
+        writer.VarInt(change.Size(withBefore: true));
+        change.Write(writer, withBefore: true);
+        var bytes = writer.ToArray();
+        bytes.AsSpan(bytes.Length - change.Before.Value.Length).Clear();
+        return bytes;
+    }
+
+    /// <summary>The large values in order, each with the index of its chunk and its offset there.</summary>
+    private IEnumerable<(int Chunk, int Offset, byte[] Value)> OmittedValues(long first)
+    {
+        for (var number = first; number < End; number++)
         {
             if (_large[PageOf(number)] is not { } page)
             {

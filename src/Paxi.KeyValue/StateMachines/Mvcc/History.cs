@@ -19,7 +19,7 @@ internal sealed class History(long maxBytes, long oldest)
     /// </summary>
     private const int MaxDeletesPerCommand = 4;
 
-    public ChangeLog Changes { get; } = new();
+    public ChangeLog Changes { get; private init; } = new();
 
     /// <summary>Keys that are absent, each with the number of its last change as its value.</summary>
     public StoredKeys Deleted { get; private set; } = new();
@@ -36,6 +36,16 @@ internal sealed class History(long maxBytes, long oldest)
     /// have no revisions of their own, so those that the size limit has passed since cannot be distinguished.
     /// </summary>
     public bool HidesVersions { get; set; }
+
+    /// <summary>Null if no version is hidden.</summary>
+    public VisibleVersions? Visible => HidesVersions ? CountVersions : null;
+
+    /// <summary>The history as it is now, for a snapshot, under the rules of <see cref="ChangeLog.View"/>.</summary>
+    public History View() => new(MaxBytes, Oldest) { Changes = Changes.View(), HidesVersions = HidesVersions };
+
+    /// <summary>The encoded changes of a <see cref="View"/>, with zeros in place of compacted values.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> ReadChanges() =>
+        Changes.Read(HasCompactedBefore(Oldest) ? Changes.Find(Oldest + 1) : Changes.First);
 
     /// <summary>The last change of the key of that number in <see cref="Deleted"/>.</summary>
     public long LastChangeOf(int deleted) => BinaryPrimitives.ReadInt64LittleEndian(Deleted.VersionsOf(deleted).Newest);

@@ -14,6 +14,10 @@ namespace Paxi.Actors.StateMachines;
 /// changes  := (length, <see cref="Change"/>)*
 /// </code>
 /// With <see cref="History.HidesVersions"/>, the varint of the form is padded to two bytes.
+/// <para>
+/// A compacted value that the store still holds, as an old version or in a change of the oldest revision, is written as
+/// zeros, so that it leaves the files. It keeps its length, because the store's size decides which writes fit.
+/// </para>
 /// </summary>
 internal sealed class MvccSnapshot : ISnapshotParts
 {
@@ -31,12 +35,13 @@ internal sealed class MvccSnapshot : ISnapshotParts
     /// <exception cref="InvalidOperationException">The previous snapshot has not been disposed of.</exception>
     public MvccSnapshot(MvccStore store)
     {
-        _keys = store.Keys.Capture(store.Slots);
+        var history = store.History.View();
+        _keys = store.Keys.Capture(store.Slots, history.Visible);
         _leases = store.Leases.ById.Capture();
         WriteHead(store, _head);
         _log = store.History.Changes;
         _log.IsCaptured = true;
-        _changes = _log.Read().GetEnumerator();
+        _changes = history.ReadChanges().GetEnumerator();
     }
 
     public static ReadOnlySpan<byte> Mark => [1, 0];
@@ -48,8 +53,8 @@ internal sealed class MvccSnapshot : ISnapshotParts
     {
         WriteHead(store, writer);
         store.Leases.ById.Write(writer);
-        store.Keys.Write(writer, store.Slots);
-        foreach (var piece in store.History.Changes.Read())
+        store.Keys.Write(writer, store.Slots, store.History.Visible);
+        foreach (var piece in store.History.View().ReadChanges())
         {
             writer.Write(piece.Span);
         }

@@ -219,6 +219,9 @@ internal sealed class LearnerActor : RoleActor
             case CheckpointWanted:
                 _checkpointer.OnWanted();
                 break;
+            case CheckpointRequest { Erases: true } erasure:
+                _results.Erase(erasure, sender);
+                break;
             case CheckpointRequest request:
                 _checkpointer.OnRequest(request, sender);
                 break;

@@ -17,6 +17,9 @@ internal sealed class ObjectResults
     private readonly ITimeProvider _clock;
     private readonly TimeSpan _firstDelay;
 
+    /// <summary>The request that waits until all results are dropped. A replica has one compactor.</summary>
+    private (CheckpointRequest Request, IActorRef Sender)? _erasure;
+
     /// <param name="retained">The expiry schedule of the previous epoch, if its states were kept in memory.</param>
     public ObjectResults(ReplicaContext context, WPaxosOptions options, ObjectStates states, Checkpointer checkpointer,
         IWithTimers role, ITimeProvider clock, ResultExpiry? retained)
@@ -35,9 +38,23 @@ internal sealed class ObjectResults
     /// <summary>Call this after each change of the object's state.</summary>
     public void Track(ObjectKey key) => Expiry.Note(key, _states.ResultBytes(key));
 
+    /// <summary>Drops all results, which may contain deleted values, and then requests the checkpoint.</summary>
+    public void Erase(CheckpointRequest request, IActorRef sender)
+    {
+        _erasure = (request, sender);
+        Expiry.DropAll();
+        OnExpiryDue();
+    }
+
     public void OnExpiryDue()
     {
         RunExpiry();
+        if (_erasure is var (request, sender) && !Expiry.IsDropping)
+        {
+            _erasure = null;
+            _checkpointer.OnRequest(request, sender);
+        }
+
         _checkpointer.RewriteIfDue(_clock.MonotonicClock);
         var pause = Expiry.IsDue ? TimeSpan.FromMilliseconds(1) : ResultExpiry.IntervalOf(_retention);
         _role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, pause);
