@@ -175,7 +175,7 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
         }
     }
 
-    /// <summary>Reads through the log, and waits briefly for this replica, which then has all earlier deletes.</summary>
+    /// <summary>Reads through the log, and waits briefly until this replica has all earlier deletes.</summary>
     private async Task TryExecuteNewSlotAsync(ServerCallContext context)
     {
         var read = new GetStoreStatus { Mode = ReadMode.Log, Timeout = s_slotTimeout };

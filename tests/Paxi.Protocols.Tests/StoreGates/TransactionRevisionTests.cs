@@ -4,6 +4,7 @@ using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.TestKit.Simulation;
 using Xunit;
+using StoreClient = Paxi.Actors.Store.StoreClient;
 
 namespace Paxi.Protocols.Tests.StoreGates;
 
