@@ -55,7 +55,6 @@ builder.Services.AddAkka("shop", akka =>
             Protocol = ProtocolList.Find("paxos"),
             Joins = builder.Configuration.GetValue<bool>("joins"),
             Settings = $"store.quota = {builder.Configuration["quota"] ?? "256m"}",
-            UsePaxiTransport = true,
             Tls = tls,
         });
     }

@@ -10,6 +10,7 @@ using Microsoft.Extensions.Logging;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Store;
 
 namespace Paxi.Coordination;
@@ -107,8 +108,13 @@ internal sealed class LeaseClients : IExtension, IDisposable
         var configuration = setups.Get<DependencyResolverSetup>().HasValue
             ? DependencyResolver.For(_system).Resolver.GetService<IConfiguration>()
             : null;
+
+        // With addresses, the system's own client ignores the string, and may use another cluster.
+        var choice = Actors.Configuration.NodeFile.ListsReplicas(_system.Settings.Config)
+            ? null
+            : ClusterChoice.Of(_system);
         return configuration?.GetConnectionString(PaxiConnectionOptions.ConnectionStringName) is { Length: > 0 } text
-            ? new PaxiLeaseSetup(new PaxiConnectionOptions { ConnectionString = text })
+            ? new PaxiLeaseSetup(new PaxiConnectionOptions { ConnectionString = text, Choice = choice })
             : null;
     }
 
@@ -117,7 +123,8 @@ internal sealed class LeaseClients : IExtension, IDisposable
     {
         var settings = Actors.Configuration.PaxiSettings.Of(_system);
         var own = settings.Replicas.FirstOrDefault(replica => replica.Remote.Equals(_system.Provider.DefaultAddress));
-        return PaxiClient.Connect(settings, own?.Id, LocalHost.TowardsOrAny(settings.Replicas), loggers);
+        var members = MemberOptions.Of(settings) with { Choice = ClusterChoice.Of(_system) };
+        return PaxiClient.Connect(settings, own?.Id, LocalHost.TowardsOrAny(settings.Replicas), loggers, members);
     }
 
     private PaxiClient Connect(PaxiConnectionOptions? options)

@@ -54,7 +54,7 @@ public sealed partial class PaxiExtension : IExtension
         system.Settings.InjectTopLevelFallback(Reference.Under("paxi", Reference.Section()));
         _start = new EmbeddedStart(system, _actors);
         _settings = new(() => ReadSettings(system));
-        _transport = new(() => new AkkaTransport(system, _settings.Value));
+        _transport = new(() => new AkkaTransport(system, _settings.Value, ClusterChoice.Of(system)));
         if (system.Serialization.FindSerializerForType(typeof(IWireMessage)) is not PaxiSerializer)
         {
             // Akka created its serializers before Paxi's reference configuration was added.
@@ -253,7 +253,7 @@ public sealed partial class PaxiExtension : IExtension
         settings = StoredGrid.ApplyTo(settings, options.Self);
         var address = settings.Find(options.Self);
         TransportCheck.Check(_system, settings, isReplica: true);
-        if (options.UsePaxiTransport)
+        if (options.RequiresPaxiTransport)
         {
             TransportCheck.RequireOurs(_system, $"{nameof(PaxiOptions)}.{nameof(options.UsePaxiTransport)}");
         }

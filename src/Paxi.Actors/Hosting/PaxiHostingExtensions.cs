@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Hosting;
@@ -10,7 +11,7 @@ namespace Paxi.Actors.Hosting;
 /// Adds Paxi to Akka.Hosting, without changing the application's serializers, persistence or remote deployment. It sets
 /// the frame size of Akka.Remote to what Paxi needs. If the application sets
 /// <c>akka.remote.dot-netty.tcp.maximum-frame-size</c> itself, that value applies, and startup fails if it is too
-/// small.
+/// small. <see cref="PaxiClientOptions.UsePaxiTransport"/> describes which transport Akka.Remote uses.
 /// </summary>
 public static class PaxiHostingExtensions
 {
@@ -87,9 +88,13 @@ public static class PaxiHostingExtensions
 
     private static AkkaConfigurationBuilder WithSettings(this AkkaConfigurationBuilder builder, PaxiClientOptions options)
     {
-        if (options.UsePaxiTransport)
+        if (options.RequiresPaxiTransport)
         {
             builder.AddHocon(TransportCheck.Ours, HoconAddMode.Prepend);
+        }
+        else if (options.UsePaxiTransport)
+        {
+            builder.AddHocon(SocketTransportSelector.Hocon, HoconAddMode.Append);
         }
 
         var own = options.ToHocon();

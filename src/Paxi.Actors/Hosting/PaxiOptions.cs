@@ -12,6 +12,8 @@ namespace Paxi.Actors.Hosting;
 /// <summary>The options of a client in Akka.Hosting. Null properties fall back to the section <c>paxi</c>.</summary>
 public class PaxiClientOptions
 {
+    private readonly bool? _usePaxiTransport;
+
     /// <summary>
     /// The address of each replica's actor system, as <c>akka.tcp://NAME@HOST:PORT</c>, or <c>akka.ssl.tcp</c> with
     /// TLS. The list must be the same in all processes.
@@ -23,13 +25,15 @@ public class PaxiClientOptions
 
     /// <summary>
     /// Whether Akka.Remote uses <see cref="Remoting.SocketTransport"/> instead of DotNetty, also for the application's
-    /// own messages. Users, tokens and the check of the cluster ID need it. The two transports interoperate. For TLS,
-    /// it needs <see cref="Tls"/> or <c>paxi.tls</c> instead of Akka's certificate settings.
+    /// own messages. The default is true. Users and tokens need it. The two transports interoperate. For TLS, it needs
+    /// <see cref="Tls"/> or <c>paxi.tls</c> instead of Akka's certificate settings.
     /// </summary>
     /// <remarks>
+    /// Unless you set this property, the system keeps a transport that its HOCON names, and keeps DotNetty with a
+    /// warning if it has a setting that needs DotNetty, such as Akka's own <c>enable-ssl</c>.
     /// Without Akka.Hosting, set <c>akka.remote.dot-netty.tcp.transport-class</c> before the actor system starts.
     /// </remarks>
-    public bool UsePaxiTransport { get; init; }
+    public bool UsePaxiTransport { get => _usePaxiTransport ?? true; init => _usePaxiTransport = value; }
 
     /// <summary>Enables TLS for all remoting. Leave it null if Akka's TLS is already set up; Paxi uses that.</summary>
     public PaxiTlsOptions? Tls { get; init; }
@@ -39,6 +43,9 @@ public class PaxiClientOptions
     /// <c>PAXI_TOKEN</c> overrides it, with a warning.
     /// </summary>
     public string? Token { get; init; }
+
+    /// <summary>Whether the application has asked for Paxi's transport, so that no other may be used.</summary>
+    internal bool RequiresPaxiTransport => _usePaxiTransport == true;
 
     /// <summary>A warning if the environment variable overrides <see cref="Token"/>; otherwise null.</summary>
     internal string? TokenWarning(string? variable) =>

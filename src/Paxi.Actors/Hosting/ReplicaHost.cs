@@ -141,6 +141,7 @@ internal sealed class ReplicaHost : IReplicaObserver
         (_system, _transport) = (system, (AkkaTransport)start.Transport);
         var stored = Stored?.Identity?.Id ?? 0;
         Addresses.ApplyTo(_transport);
+        _transport.SetOwnCluster(stored != 0 ? stored : _plan.ClusterId);
         voters.Update(Addresses.Current);
         _ = DotNettyAccessCheck.RunAsync((ExtendedActorSystem)system, _settings, stored, protection);
         _addressBookActor = actorOf(
@@ -187,6 +188,7 @@ internal sealed class ReplicaHost : IReplicaObserver
     public void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {
         _transport!.SetOtherVoters(epoch.Members.Remove(_self.Id));
+        _transport.SetOwnCluster(epoch.Identity?.Id ?? 0);
         _addressBookActor!.Tell(epoch, ActorRefs.NoSender);
         Vote.OnEpoch(epoch);
     }

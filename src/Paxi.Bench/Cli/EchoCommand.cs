@@ -48,7 +48,10 @@ internal static class EchoCommand
     {
         var plan = load.Plan(parsed);
         using var directory = new TemporaryDirectory(null);
-        var config = ClusterFile.Write(directory.Path, 1, 1, servesRest: false, $"{BareRemoting}\n{set}");
+
+        // The server is no replica, and has no cluster ID.
+        var hocon = $"{BareRemoting}\npaxi.client.cluster-id = any\n{set}";
+        var config = ClusterFile.Write(directory.Path, 1, 1, servesRest: false, hocon);
         var settings = ClusterFile.Load(config, SettingsOverrides.None);
         var folder = output.CreateFolder(parsed);
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -141,7 +141,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         var system = StartSystem(settings, config, loggers);
         RemoteAccess.Find(system)?.IsClientAlone = true;
         members.Route?.ApplyTo(system);
-        var transport = new AkkaTransport(system, settings);
+        var transport = new AkkaTransport(system, settings, members.Choice);
         var memberTransport = MemberTransport.Around(transport, own.Replicas, members);
         return new PaxiClient(StartActor(system, own, memberTransport, "client"), isLive: true, system)
         {

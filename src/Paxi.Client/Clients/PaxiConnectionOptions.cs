@@ -96,6 +96,9 @@ public sealed class PaxiConnectionOptions
     /// <summary>The content of a section <c>paxi</c> without addresses, which these options override.</summary>
     internal Config Defaults { get; set; } = Config.Empty;
 
+    /// <inheritdoc cref="MemberOptions.Choice"/>
+    internal Remoting.ClusterChoice? Choice { get; set; }
+
     internal bool HasAddresses => HasConnectionString || File is not null || Listed.Any();
 
     private bool HasConnectionString => !string.IsNullOrWhiteSpace(ConnectionString);
@@ -119,6 +122,7 @@ public sealed class PaxiConnectionOptions
             LearnsMembers = options.LearnMembers ?? MemberOptions.Of(settings).LearnsMembers,
             LearnsReadMode = options.Read is null && !Defaults.HasPath("read") && !settings.Written.HasPath("read"),
             Zone = options.Zone,
+            Choice = Choice,
         });
     }
 

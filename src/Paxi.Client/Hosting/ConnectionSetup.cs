@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Akka.DependencyInjection;
 using Microsoft.Extensions.Configuration;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Hosting;
 
@@ -42,6 +43,7 @@ internal sealed class ConnectionSetup(string connectionString, Action<PaxiConnec
         {
             ConnectionString = connectionString,
             Defaults = new Config(new HoconRoot(root)),
+            Choice = ClusterChoice.Of(system),
         };
         configure?.Invoke(options);
         return options;

@@ -3,6 +3,7 @@ using Akka.Hosting.Logging;
 using Microsoft.Extensions.Logging;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Hosting;
 
@@ -28,7 +29,7 @@ internal static class SeparateClient
         }
 
         var settings = PaxiSettings.Of(system);
-        var members = MemberOptions.Of(settings) with { HasContactPoints = true };
+        var members = MemberOptions.Of(settings) with { HasContactPoints = true, Choice = ClusterChoice.Of(system) };
         var host = LocalHost.TowardsOrAny(settings.Replicas);
         return Start(system, loggers => PaxiClient.Connect(settings, first: null, host, loggers, members));
     }

@@ -29,19 +29,28 @@ internal sealed class AkkaTransport : ITransport, IClientTransport
     /// <summary>Null where the system hosts one of the replicas, whose cluster ID is then the one expected.</summary>
     private readonly ClusterPin? _pin;
 
+    /// <summary>Null unless the system uses Paxi's transport.</summary>
+    private readonly ClusterIds? _ids;
+
+    /// <summary>Null for a client that accepts any cluster.</summary>
+    private readonly ExpectedCluster? _expected;
+
+    /// <summary>Creates a transport whose clients accept any cluster, unless the system hosts a replica.</summary>
     /// <param name="system">With the remote or cluster provider.</param>
     /// <param name="addresses">Where each replica's actor system listens.</param>
     /// <exception cref="ConfigurationException">The system's frames are too small for the messages of Paxi.</exception>
     public AkkaTransport(ActorSystem system, IEnumerable<KeyValuePair<ReplicaId, Address>> addresses)
-        : this(system, [.. addresses], cluster: 0)
+        : this(system, [.. addresses], cluster: null, choice: null)
     {
     }
 
     /// <param name="system">With the remote or cluster provider.</param>
     /// <param name="addresses">Where each replica's actor system listens.</param>
     /// <param name="cluster">As <see cref="ClusterIdSetting.Read"/> returns it.</param>
+    /// <param name="choice">The first-seen cluster ID, if other clients share it.</param>
     private AkkaTransport(
-        ActorSystem system, ImmutableArray<KeyValuePair<ReplicaId, Address>> addresses, ulong? cluster)
+        ActorSystem system, ImmutableArray<KeyValuePair<ReplicaId, Address>> addresses, ulong? cluster,
+        ClusterChoice? choice)
     {
         _system = (ExtendedActorSystem)system;
         if (_system.Provider.DefaultAddress.HasGlobalScope
@@ -58,17 +67,17 @@ internal sealed class AkkaTransport : ITransport, IClientTransport
         }
 
         _system.EventStream.Subscribe(new Discards(_system.Provider), typeof(DeadLetter));
-        if (ClusterIds.Find(system) is { } ids)
+        _ids = ClusterIds.Find(system);
+        ImmutableArray<Address> listed = [.. addresses.Select(static pair => pair.Value)];
+        if (_ids is { IsNode: true } || listed.Contains(_system.Provider.DefaultAddress))
         {
-            ImmutableArray<Address> listed = [.. addresses.Select(static pair => pair.Value)];
-            if (ids.IsNode || listed.Contains(_system.Provider.DefaultAddress))
-            {
-                ids.SetOwnAddresses(listed);
-            }
-            else
-            {
-                _pin = new ClusterPin(listed, cluster);
-            }
+            _ids?.SetOwnAddresses(listed);
+            _expected = new ExpectedCluster(_system, pin: null);
+        }
+        else
+        {
+            _pin = new ClusterPin(listed, cluster, choice);
+            _expected = cluster is null ? null : new ExpectedCluster(_system, _pin);
         }
 
         foreach (var (id, address) in addresses)
@@ -79,9 +88,10 @@ internal sealed class AkkaTransport : ITransport, IClientTransport
 
     /// <param name="system">With the remote or cluster provider.</param>
     /// <param name="settings">Says where each replica's actor system listens, and which cluster ID to expect.</param>
-    public AkkaTransport(ActorSystem system, PaxiSettings settings)
+    /// <param name="choice">The first-seen cluster ID, if other clients share it.</param>
+    public AkkaTransport(ActorSystem system, PaxiSettings settings, ClusterChoice? choice = null)
         : this(system, [.. settings.Replicas.Select(replica => KeyValuePair.Create(replica.Id, replica.Remote))],
-            ClusterIdSetting.Read(settings.Section))
+            ClusterIdSetting.Read(settings.Section), choice)
     {
     }
 
@@ -89,7 +99,12 @@ internal sealed class AkkaTransport : ITransport, IClientTransport
     internal ulong PinnedCluster => _pin?.Id ?? 0;
 
     /// <summary>Null in a system that hosts a replica or uses another transport than Paxi's.</summary>
-    internal ClusterPin? Pin => _pin;
+    internal ClusterPin? Pin => _ids is null ? null : _pin;
+
+    /// <summary>The error for a replica that <see cref="VerifiedLinks"/> has found in another cluster.</summary>
+    internal string? Mismatch => _peers.Values.Select(static peer => peer.Verified is { IsNeeded: true } links
+        ? links.Mismatch
+        : null).FirstOrDefault(static error => error is not null);
 
     /// <inheritdoc cref="ClusterPin.IsReplaced"/>
     internal bool IsClusterReplaced => _pin is { IsReplaced: true };
@@ -105,19 +120,35 @@ internal sealed class AkkaTransport : ITransport, IClientTransport
     {
         if (!_peers.TryGetValue(id, out var known) || !known.Address.Equals(address))
         {
-            if (_pin is not null)
+            if (Pin is { } pin)
             {
-                ClusterIds.Of(_system).Expect(address, _pin);
+                _ids!.Expect(address, pin);
             }
             else
             {
                 WatchConnections(_system, address);
             }
 
-            _peers[id] = new Peer(_system, address);
+            _peers[id] = new Peer(_system, address) { Verified = CreateVerifiedLinks(address) };
             known?.Link?.Reset();
         }
     }
+
+    /// <summary>Sets the cluster ID of the system's replica. A value of 0 changes nothing.</summary>
+    internal void SetOwnCluster(ulong cluster)
+    {
+        if (cluster != 0 && _pin is null)
+        {
+            _expected!.Own = cluster;
+            ClusterChoice.Of(_system).Pinned.TrySetResult(cluster);
+        }
+    }
+
+    /// <summary>Whether the connection to a replica lacks the check of the cluster ID.</summary>
+    internal bool IsUnchecked(ReplicaId id) => _peers.TryGetValue(id, out var peer) && peer.Verified?.IsNeeded == true;
+
+    /// <inheritdoc cref="VerifiedLinks.OnDisconnected"/>
+    internal void OnDisconnected(ReplicaId id) => _peers.GetValueOrDefault(id)?.Verified?.OnDisconnected();
 
     /// <inheritdoc cref="UnreadConnections.Watch"/>
     internal static void WatchConnections(ActorSystem system, Address peer)
@@ -175,19 +206,38 @@ internal sealed class AkkaTransport : ITransport, IClientTransport
 
     public void Send(ReplicaId to, ClientRequests requests, IActorRef from)
     {
-        if (_peers.TryGetValue(to, out var peer) && !peer.Gate.IsClosed)
+        if (!_peers.TryGetValue(to, out var peer) || peer.Gate.IsClosed)
         {
-            var links = peer.Links;
-            if (requests.Traces is { } traces)
-            {
-                links.Tell(traces, from);
-            }
+            return;
+        }
 
-            links.Tell(requests, from);
+        if (peer.Verified is { IsNeeded: true } verified)
+        {
+            verified.Send(requests, from);
+        }
+        else
+        {
+            VerifiedLinks.Tell(peer.Links, requests, from);
         }
     }
 
     public void Reply(IActorRef client, IClientReply reply) => client.Tell(reply, ActorRefs.NoSender);
+
+    /// <returns>Null if the address is this system's, or if any cluster is accepted.</returns>
+    private VerifiedLinks? CreateVerifiedLinks(Address address)
+    {
+        if (_expected is null || address.Equals(_system.Provider.DefaultAddress))
+        {
+            return null;
+        }
+
+        // Paxi's transport finds out in each handshake whether they are needed, but it sees only its own connections.
+        var hasOtherTransport = _ids is null
+            || _system.Settings.Config.GetStringList("akka.remote.enabled-transports").Count > 1;
+        var links = new VerifiedLinks(_system, address, _expected) { IsNeeded = hasOtherTransport };
+        _ids?.SetLinks(address, links);
+        return links;
+    }
 
     /// <summary>
     /// Receives the envelopes that Akka.Remote discards because a peer is unreachable or a connection closed. It is not
@@ -221,5 +271,7 @@ internal sealed class AkkaTransport : ITransport, IClientTransport
         public LinkBytes? Link { get; set; }
 
         public IActorRef Links => _finder.Links;
+
+        public VerifiedLinks? Verified { get; init; }
     }
 }

@@ -70,11 +70,11 @@ public sealed partial class SocketTransport : Transport
                 + "for Paxi's transport, set paxi.tls instead");
         }
 
-        if (string.Equals(config.GetString("byte-order"), "big-endian", StringComparison.OrdinalIgnoreCase))
+        foreach (var setting in DotNettySettings.Ignored(system, config))
         {
             _log.Warning(
-                "byte-order = big-endian is ignored: "
-                + "this transport is little-endian and cannot talk to a big-endian peer");
+                "{0} is ignored, because it configures DotNetty, and this actor system uses Paxi's transport. "
+                + "Remove it, or select DotNetty (docs/guides/embedded.md)", setting);
         }
 
         _access = RemoteAccess.Of(system);

@@ -27,6 +27,9 @@ internal sealed record MemberOptions
     /// <summary>The route to one replica, for a client with its own actor system; null for none.</summary>
     public LoopbackRoute? Route { get; init; }
 
+    /// <summary>The first-seen cluster ID, if the client shares it with others; otherwise null.</summary>
+    public ClusterChoice? Choice { get; init; }
+
     public static MemberOptions Of(PaxiSettings settings) =>
         new() { LearnsMembers = settings.Section.GetBoolean("client.learn-members", true) };
 }

@@ -33,7 +33,7 @@ internal sealed class MemberTransport : IClientTransport
 
     /// <summary>
     /// Returns the transport itself if its actor system hosts a replica, or uses Akka's own transport, which cannot
-    /// check the cluster ID at a learned address.
+    /// probe a learned address.
     /// </summary>
     public static IClientTransport Around(
         AkkaTransport remote, ImmutableArray<ReplicaId> replicas, MemberOptions options) =>

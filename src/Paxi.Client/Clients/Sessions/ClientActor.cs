@@ -408,6 +408,7 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
         {
             if (address.Equals(_remote?.Find(_settings.Replicas[replica])))
             {
+                _remote!.OnDisconnected(_settings.Replicas[replica]);
                 foreach (var session in _sessions)
                 {
                     session.OnDisconnected(replica, now);
@@ -606,13 +607,14 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
     private sealed class Sink(ClientActor client, IUntypedActorContext context, IActorRef self) : IRequestSink
     {
         public string? ConnectionError =>
-            RemoteAccess.Find(context.System) is { } access
-                ? access.Rejection?.Message ?? access.Unreached ?? client._diagnosis?.Error
-                : client._diagnosis?.Error;
+            client._remote?.Mismatch ?? TransportError ?? client._diagnosis?.Error;
 
         public bool IsClusterReplaced => client._remote is { IsClusterReplaced: true };
 
         public DateTimeOffset WallTime => context.System.Scheduler.Now;
+
+        private string? TransportError =>
+            RemoteAccess.Find(context.System) is { } access ? access.Rejection?.Message ?? access.Unreached : null;
 
         public void Send(ReplicaId to, ClientRequests requests) => client._transport.Send(to, requests, self);
 

@@ -13,7 +13,7 @@ namespace Paxi.Actors.Configuration;
 /// </summary>
 internal static class TransportCheck
 {
-    public const string Section = "akka.remote.dot-netty.tcp";
+    public const string Section = DotNettySettings.Section;
 
     public const string Ours = $"{Section}.transport-class = \"Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting\"";
 
@@ -34,7 +34,6 @@ internal static class TransportCheck
         if (IsOnAkkas(settings))
         {
             RequireNoRules(settings, isReplica);
-            RequireNoClusterId(settings, isReplica);
         }
     }
 
@@ -79,11 +78,6 @@ internal static class TransportCheck
             RequireNoRules(settings, isReplica);
         }
 
-        if (!isOurs)
-        {
-            RequireNoClusterId(settings, isReplica);
-        }
-
         if (!isOurs && isReplica && own.Protocol == ReplicaAddresses.Secure && !ChecksCallers(system.Settings))
         {
             Logging.GetLogger(system, typeof(TransportCheck)).Warning(
@@ -125,15 +119,6 @@ internal static class TransportCheck
                 ? $"TLS is on, so the address must begin with {scheme}://"
                 : "this is a TLS address, but TLS is off; set paxi.tls.certificate, key and authority")
                     + $" ({settings.Source})");
-        }
-    }
-
-    private static void RequireNoClusterId(PaxiSettings settings, bool isReplica)
-    {
-        if (!isReplica && ClusterIdSetting.Read(settings.Section) > 0)
-        {
-            throw new ConfigurationException($"paxi.{ClusterIdSetting.Key} cannot be checked on Akka's own transport; "
-                + $"remove it, or set {Ours} ({settings.AkkaSource})");
         }
     }
 

@@ -11,7 +11,8 @@ namespace Paxi.Actors.Remoting;
 /// <summary>
 /// Checks the cluster ID on one connection, so that a wrong or reassigned address cannot mix two clusters. Both ends
 /// send a <see cref="PeerInfo"/> before their first message, and again when they get an ID. While the IDs agree, or the
-/// peer reports none, messages pass without being parsed.
+/// peer has none yet, messages pass without being parsed. A peer on Akka's transport sends no such info, and gets
+/// requests only through <see cref="VerifiedLinks"/>.
 /// <para>
 /// From a peer of another cluster only envelopes (batches of messages between replicas) pass, marked with the peer's
 /// ID, because the epochs must learn of a cluster ID conflict. The links drop the rest. Client requests and the
@@ -46,6 +47,7 @@ internal sealed class ClusterGate(
     private ulong _uid;
     private bool _hasHandshake;
     private volatile bool _hasCarriedEnvelope;
+    private volatile bool _isOnAkkasTransport;
 
     /// <summary>The last info sent and received; null before the handshake, or if the peer sends none.</summary>
     private PeerInfo? _sent;
@@ -117,6 +119,11 @@ internal sealed class ClusterGate(
             if (state.IsExcluded)
             {
                 return IsPaxiTraffic(AkkaMessage.Find(frame.Memory)) || _connection.WriteUnchecked(frame);
+            }
+
+            if (_isOnAkkasTransport && IsIntercepted(frame))
+            {
+                return true;
             }
 
             if (state.Requests == Requests.Pass || !IsRequest(AkkaMessage.Find(frame.Memory)))
@@ -197,8 +204,9 @@ internal sealed class ClusterGate(
 
             var state = new State(own.Cluster, peer?.Cluster ?? 0, RequestsOf(pin, own, peer));
             _state = state = own.IsReplica && _hasHandshake ? CheckAccess(state, peer) : state;
-            _isOpen = _sent is not null && state is { Requests: Requests.Pass, IsExcluded: false, MayBeReplica: false }
+            var isAccepted = state is { Requests: Requests.Pass, IsExcluded: false, MayBeReplica: false }
                 && (own.IsClient || !state.IsUnverified);
+            _isOpen = _sent is not null && isAccepted && !_isOnAkkasTransport;
             if (state.Requests == Requests.Pass && _dropReason is { } reason && _access.Rejection == reason)
             {
                 _access.Rejection = null;
@@ -231,6 +239,10 @@ internal sealed class ClusterGate(
 
     private static bool IsRequest(AkkaMessage? message) =>
         message?.Payload is { Serializer: PaxiSerializer.FixedIdentifier, Manifest: PaxiSerializer.RequestsManifest };
+
+    private bool IsIntercepted(ByteString frame) =>
+        _ids.FindLinks(remote) is { } links && AkkaMessage.Find(frame.Memory) is { } message
+        && links.Intercepts(message);
 
     /// <summary>A refused peer stays reachable for Akka.Cluster, which could otherwise down the wrong side.</summary>
     private bool IsPaxiTraffic(AkkaMessage? message) =>
@@ -299,6 +311,14 @@ internal sealed class ClusterGate(
                 _received = info is null ? _received : info with { AccessAge = null };
                 (_uid, _hasHandshake) = (handshake?.Uid ?? _uid, true);
                 AccessCheck.Hear(handshake, info);
+
+                // A denial has a cookie and no info. Its sender executes no request, and answers each with the reason.
+                _isOnAkkasTransport = _received is null && handshake is { Cookie.Length: 0 };
+            }
+
+            if (isDialled || IsTrusted)
+            {
+                _ids.FindLinks(remote)?.IsNeeded = _isOnAkkasTransport;
             }
 
             if (IsTrusted && info is { IsClient: false } && handshake is { } peer
@@ -372,20 +392,14 @@ internal sealed class ClusterGate(
 
     private string DescribeMismatch(ClusterPin? pin, PeerInfo own, PeerInfo peer)
     {
-        var (ours, theirs) = (DeploymentIdentity.Show(own.Cluster), DeploymentIdentity.Show(peer.Cluster));
-        if (peer.IsClient)
+        if (!peer.IsClient)
         {
-            return Refused.Line($"cluster ID mismatch: this replica is in cluster {ours}, but a client at "
-                + $"{remote.Host} expects cluster {theirs}. Its requests are ignored");
+            return ConnectionRejection.DescribeMismatch(remote, peer.Cluster, own.Cluster, pin);
         }
 
-        var place = Refused.Line(ConnectionRejection.PeerAt(remote));
-        return pin is null
-            ? $"{place} has a cluster ID mismatch: it is in cluster {theirs}, and this replica is in cluster {ours}. "
-                + "Its messages are ignored. Check the addresses, DNS and data directories of both"
-            : $"{place} has a cluster ID mismatch: it is in cluster {theirs}, and this client uses cluster {ours}. "
-                + "If the address was reassigned, correct paxi.address. If the cluster was bootstrapped again or "
-                + $"restored, {(pin.IsConfigured ? "update paxi.client.cluster-id and " : "")}restart this client";
+        var (ours, theirs) = (DeploymentIdentity.Show(own.Cluster), DeploymentIdentity.Show(peer.Cluster));
+        return Refused.Line($"cluster ID mismatch: this replica is in cluster {ours}, but a client at "
+            + $"{remote.Host} expects cluster {theirs}. Its requests are ignored");
     }
 
     /// <summary>The connection stays open, because the peer's cluster may be about to admit this replica.</summary>

@@ -17,6 +17,7 @@ internal sealed class ClusterIds : IExtension
 
     private readonly ConcurrentDictionary<ClusterGate, byte> _gates = new();
     private readonly ConcurrentDictionary<string, ClusterPin> _pins = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, VerifiedLinks> _links = new(StringComparer.Ordinal);
     private ulong _own;
     private ulong _former;
     private ulong _ownAddresses;
@@ -90,6 +91,12 @@ internal sealed class ClusterIds : IExtension
 
     /// <summary>Returns null if the system is not a client of that address.</summary>
     public ClusterPin? FindPin(Address peer) => _pins.GetValueOrDefault(PeerInfo.NameOf(peer));
+
+    /// <summary>Sets where requests go if the process at that address uses Akka's transport.</summary>
+    public void SetLinks(Address replica, VerifiedLinks links) => _links[PeerInfo.NameOf(replica)] = links;
+
+    /// <summary>Returns null if the system expects no particular cluster at that address.</summary>
+    public VerifiedLinks? FindLinks(Address peer) => _links.GetValueOrDefault(PeerInfo.NameOf(peer));
 
     /// <summary>The ID that the process at that address reports on an open connection; 0 for none.</summary>
     public ulong ReportedBy(Address peer) =>

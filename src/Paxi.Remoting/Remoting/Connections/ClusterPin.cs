@@ -24,7 +24,8 @@ internal readonly record struct ProbeAnswer(ulong? Cluster, ulong Addresses);
 /// </summary>
 /// <param name="replicas">The addresses in the client's configuration.</param>
 /// <param name="configured">The configured ID; 0 to pin the first one seen; null to accept every cluster.</param>
-internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? configured)
+/// <param name="shared">The choice that this client shares with others; null for none.</param>
+internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? configured, ClusterChoice? shared = null)
 {
     /// <summary>Part of the error of a command while <see cref="IsReplaced"/>.</summary>
     public const string Replaced = "Most of the addresses of this client lead to another cluster";
@@ -32,7 +33,7 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
     /// <summary>How long silent addresses are waited for, if no ID has a majority without them.</summary>
     private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly TaskCompletionSource<ulong?> _pinned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<ulong?> _pinned = ((configured == 0 ? shared : null) ?? new()).Pinned;
 
     /// <summary>For each address that has reported a cluster ID: whether it was that of another cluster.</summary>
     private readonly ConcurrentDictionary<string, bool> _isForeign = new(StringComparer.Ordinal);

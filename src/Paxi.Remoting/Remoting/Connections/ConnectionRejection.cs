@@ -1,4 +1,6 @@
 using Akka.Actor;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Remoting;
 
@@ -13,6 +15,20 @@ internal sealed record ConnectionRejection(string? Peer, string Message)
         : Message;
 
     public static string PeerAt(Address address) => FormattableString.Invariant($"{address.Host}:{address.Port}");
+
+    /// <summary>The error for a replica of another cluster.</summary>
+    /// <param name="pin">Null if this system hosts a replica.</param>
+    public static string DescribeMismatch(Address replica, ulong reported, ulong expected, ClusterPin? pin)
+    {
+        var (ours, theirs) = (DeploymentIdentity.Show(expected), DeploymentIdentity.Show(reported));
+        var place = Refused.Line(PeerAt(replica));
+        return pin is null
+            ? $"{place} has a cluster ID mismatch: it is in cluster {theirs}, and this replica is in cluster {ours}. "
+                + "Its messages are ignored. Check the addresses, DNS and data directories of both"
+            : $"{place} has a cluster ID mismatch: it is in cluster {theirs}, and this client uses cluster {ours}. "
+                + "If the address was reassigned, correct paxi.address. If the cluster was bootstrapped again or "
+                + $"restored, {(pin.IsConfigured ? "update paxi.client.cluster-id and " : "")}restart this client";
+    }
 
     public bool Concerns(Address address) => Peer == PeerAt(address);
 }
