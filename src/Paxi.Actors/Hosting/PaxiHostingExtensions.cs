@@ -96,6 +96,10 @@ public static class PaxiHostingExtensions
         {
             builder.AddHocon(SocketTransportSelector.Hocon, HoconAddMode.Append);
         }
+        else
+        {
+            builder.AddHocon(SocketTransportSelector.DotNettyHocon, HoconAddMode.Append);
+        }
 
         var own = options.ToHocon();
         if (own.HasPath("paxi") && Security.TlsFiles.Of(own.GetConfig("paxi")) is { } tls)

@@ -4,25 +4,33 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// The default transport under Akka.Hosting: <see cref="SocketTransport"/>, unless that would change the meaning of the
-/// application's own settings. Those are complete only when Akka creates the transport, because the application may
-/// call the methods of the builder in any order.
+/// The transport under Akka.Hosting: <see cref="SocketTransport"/>, unless the application declines it, or it would
+/// change the meaning of the application's own settings. Those are complete only when Akka creates the transport,
+/// because the application may call the methods of the builder in any order.
 /// </summary>
 internal sealed class SocketTransportSelector : Transport
 {
     /// <summary>The setting that selects this class.</summary>
     public const string Hocon = $"{ClassKey} = \"{OwnClass}\"";
 
+    /// <summary>The settings with which this class selects DotNetty.</summary>
+    public const string DotNettyHocon = $"{Hocon}\n{DotNettySettings.Section}.{KeepsDotNettyKey} = on";
+
+    private const string KeepsDotNettyKey = "paxi-keeps-dot-netty";
     private const string ClassKey = $"{DotNettySettings.Section}.transport-class";
     private const string OwnClass = $"Paxi.Actors.Remoting.{nameof(SocketTransportSelector)}, Paxi.Remoting";
     private const string AkkasClass = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";
 
     private readonly Transport _selected;
+
+    /// <summary>Null unless another transport than Paxi's uses the option <c>Tls</c>.</summary>
+    private readonly TlsFiles? _tls;
 
     /// <summary>Called by Akka.</summary>
     public SocketTransportSelector(ActorSystem system, Config config)
@@ -31,6 +39,9 @@ internal sealed class SocketTransportSelector : Transport
         _selected = (FindNamedClass(system) ?? FindNeededClass(system, config)) is { } name
             ? Create(name, system, config)
             : new SocketTransport(system, config);
+        _tls = _selected is not SocketTransport && DotNettySettings.HasTlsOption(system)
+            ? TlsFiles.Of(system.Settings.Config.GetConfig("paxi"))
+            : null;
         SchemeIdentifier = _selected.SchemeIdentifier;
         MaximumPayloadBytes = _selected.MaximumPayloadBytes;
     }
@@ -39,7 +50,8 @@ internal sealed class SocketTransportSelector : Transport
 
     public override bool IsResponsibleFor(Address remote) => _selected.IsResponsibleFor(remote);
 
-    public override Task<AssociationHandle> Associate(Address remoteAddress) => _selected.Associate(remoteAddress);
+    public override Task<AssociationHandle> Associate(Address remoteAddress) =>
+        _tls is null ? _selected.Associate(remoteAddress) : AssociateIfTlsWorksAsync(remoteAddress, _tls);
 
     public override Task<bool> ManagementCommand(object message) => _selected.ManagementCommand(message);
 
@@ -62,6 +74,11 @@ internal sealed class SocketTransportSelector : Transport
     /// <returns>Null if the system can use Paxi's transport.</returns>
     private static string? FindNeededClass(ActorSystem system, Config config)
     {
+        if (config.GetBoolean(KeepsDotNettyKey))
+        {
+            return AkkasClass;
+        }
+
         // A client without addresses runs in its own actor system, and the section paxi has only its credentials.
         var hasTlsOption = DotNettySettings.HasTlsOption(system);
         var hostsReplica = system.Settings.Setup.Get<ReplicaSetup>().HasValue;
@@ -90,4 +107,18 @@ internal sealed class SocketTransportSelector : Transport
             Type.GetType(name, throwOnError: true)!,
             BindingFlags.Public | BindingFlags.Instance | BindingFlags.DoNotWrapExceptions,
             binder: null, [system, config], culture: null)!;
+
+    /// <summary>
+    /// DotNetty terminates the actor system if an outbound TLS handshake fails, so one is first tried without it.
+    /// </summary>
+    private async Task<AssociationHandle> AssociateIfTlsWorksAsync(Address peer, TlsFiles files)
+    {
+        using var timeout = new CancellationTokenSource(Config.GetTimeSpan("connection-timeout"));
+        if (await SocketHandshake.FindTlsFaultAsync(peer, files, timeout.Token).ConfigureAwait(false) is { } fault)
+        {
+            throw new InvalidAssociationException($"no TLS connection to {peer}: {fault}");
+        }
+
+        return await _selected.Associate(peer).ConfigureAwait(false);
+    }
 }

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Actor.Dsl;
 using Akka.Event;
 using Akka.Hosting;
+using Akka.Remote;
 using Microsoft.Extensions.DependencyInjection;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
@@ -88,13 +90,39 @@ public sealed class DefaultTransportTests : IDisposable
             await SelectAsync(akka => akka
                 .WithPaxiClient().AddHocon(_authority.Issue("shop").ToHocon(), HoconAddMode.Prepend)));
 
-    /// <summary>Creates the actor system, but starts neither the client nor the replica.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Trait("Category", "processes")]
+    public async Task A_peer_with_a_certificate_of_another_CA_does_not_end_the_actor_system(bool usesPaxis)
+    {
+        using var otherAuthority = new TestAuthority();
+        await using var good = new SecureNode(_authority.Issue("good"), SecureNode.Akkas);
+        await using var bad = new SecureNode(otherAuthority.Issue("bad"));
+        var options = new PaxiClientOptions { Tls = _authority.Issue("shop"), UsePaxiTransport = usesPaxis };
+        await using var services = Build(akka => akka.WithPaxiClient(options), new WarningFilter());
+        using var system = services.GetRequiredService<ActorSystem>();
+        var error = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var listener = system.ActorOf(actor => actor.ReceiveAny((_, _) => error.TrySetResult()));
+        system.EventStream.Subscribe(listener, typeof(AssociationErrorEvent));
+
+        system.ActorSelection($"{bad.Address}/user").Tell(new Identify(null), ActorRefs.Nobody);
+        await Task.WhenAny(error.Task, system.WhenTerminated).WaitAsync(SecureNode.WaitTimeout);
+
+        Assert.Null(CoordinatedShutdown.Get(system).ShutdownReason);
+        Assert.NotNull(await system.ActorSelection($"{good.Address}/user").ResolveOne(SecureNode.WaitTimeout));
+    }
+
+    /// <summary>The services create the actor system, but start neither the client nor the replica.</summary>
+    private static ServiceProvider Build(Action<AkkaConfigurationBuilder> configure, WarningFilter warnings) =>
+        new ServiceCollection().AddLogging().AddAkka("shop", akka => configure(akka
+            .AddSetup(new LogFilterSetup([warnings]))
+            .AddHocon(CounterHosts.Remoting(0), HoconAddMode.Prepend))).BuildServiceProvider();
+
     private static async Task<Selection> SelectAsync(Action<AkkaConfigurationBuilder> configure)
     {
         var warnings = new WarningFilter();
-        await using var services = new ServiceCollection().AddLogging().AddAkka("shop", akka => configure(akka
-            .AddSetup(new LogFilterSetup([warnings]))
-            .AddHocon(CounterHosts.Remoting(0), HoconAddMode.Prepend))).BuildServiceProvider();
+        await using var services = Build(configure, warnings);
         var system = (ExtendedActorSystem)services.GetRequiredService<ActorSystem>();
         system.Log.Warning(WarningFilter.Last);
         await warnings.HasSeenLast.Task.WaitAsync(SecureNode.WaitTimeout);

@@ -16,8 +16,7 @@ internal static class SocketHandshake
         Address own, Address peer, TlsFiles? files, string token, ulong cluster, CancellationToken end)
     {
         using var client = new TcpClient();
-        var found = await NameResolver.Shared.ResolveAsync(peer.Host!, end).ConfigureAwait(false);
-        await client.ConnectAsync(found, peer.Port ?? 0, end).ConfigureAwait(false);
+        await ConnectAsync(client, peer, end).ConfigureAwait(false);
         using var tls = files is null ? null : new SslStream(client.GetStream());
         if (tls is not null)
         {
@@ -43,6 +42,37 @@ internal static class SocketHandshake
         return frame;
     }
 
+    /// <summary>Completes a TLS handshake, and closes the connection.</summary>
+    /// <returns>Why that failed; null if it succeeded.</returns>
+    public static async Task<string?> FindTlsFaultAsync(Address peer, TlsFiles files, CancellationToken end)
+    {
+        string? validationError = null;
+        try
+        {
+            using var client = new TcpClient();
+            await ConnectAsync(client, peer, end).ConfigureAwait(false);
+            using var tls = new SslStream(client.GetStream());
+            await tls.AuthenticateAsClientAsync(files.ClientOptions(peer.Host, reason => validationError = reason), end)
+                .ConfigureAwait(false);
+
+            // A socket that is closed with unread bytes resets the connection, which the peer would log as an error.
+            client.Client.Shutdown(SocketShutdown.Send);
+            Task closed = tls.ReadAsync(new byte[1], end).AsTask();
+            await closed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return null;
+        }
+        catch (Exception fault) when (IsFailure(fault))
+        {
+            return Refused.Line(validationError ?? fault.GetBaseException().Message);
+        }
+    }
+
     public static bool IsFailure(Exception fault) => fault is SocketException or IOException
         or OperationCanceledException or AuthenticationException or WireFormatException;
+
+    private static async Task ConnectAsync(TcpClient client, Address peer, CancellationToken end)
+    {
+        var found = await NameResolver.Shared.ResolveAsync(peer.Host!, end).ConfigureAwait(false);
+        await client.ConnectAsync(found, peer.Port ?? 0, end).ConfigureAwait(false);
+    }
 }
