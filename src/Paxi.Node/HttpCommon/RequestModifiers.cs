@@ -11,13 +11,24 @@ namespace Paxi.Node.HttpCommon;
 /// </summary>
 internal static class RequestModifiers
 {
-    private const string MethodOverride = "X-HTTP-Method-Override";
     private const string Identity = "identity";
+
+    private static readonly string[] MethodOverrides = ["X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override"];
 
     /// <summary>Returns null if the request has no such header. It may add a header to the response.</summary>
     public static BadBody? Refuse(HttpContext context)
     {
         var (method, headers) = (context.Request.Method, context.Request.Headers);
+
+        // A GET that stands for a write must not get 200 either.
+        foreach (var name in MethodOverrides)
+        {
+            if (!HasOnly(headers[name], method))
+            {
+                return Unsupported(name, "send the request with that method");
+            }
+        }
+
         if (Answers.IsGetOrHead(method))
         {
             return null;
@@ -27,11 +38,6 @@ internal static class RequestModifiers
         if (headers.ContentRange.Count > 0)
         {
             return Unsupported(HeaderNames.ContentRange, "send the whole body in one request");
-        }
-
-        if (!HasOnly(headers[MethodOverride], method))
-        {
-            return Unsupported(MethodOverride, "send the request with that method");
         }
 
         // Kestrel removes the chunks, and passes on any other coding.

@@ -12,6 +12,8 @@ public sealed class RequestModifierTests(RestFixture server) : IClassFixture<Res
     [InlineData("Content-Encoding: gzip", 415)]
     [InlineData("Content-Encoding: identity, br", 415)]
     [InlineData("X-HTTP-Method-Override: GET", 400)]
+    [InlineData("X-HTTP-Method: DELETE", 400)]
+    [InlineData("X-Method-Override: DELETE", 400)]
     public async Task No_route_ignores_one(string header, int code)
     {
         await server.SendAsync("PUT", "/file", "whole");
@@ -27,6 +29,10 @@ public sealed class RequestModifierTests(RestFixture server) : IClassFixture<Res
 
         Assert.Equal("whole", (await server.SendAsync("GET", "/file")).Body);
     }
+
+    [Fact]
+    public async Task A_GET_that_stands_for_a_write_does_not_succeed() =>
+        Assert.Equal(400, (await server.SendAsync("GET", "/file", null, "X-HTTP-Method-Override: DELETE\r\n")).Code);
 
     [Theory]
     [InlineData("gzip, chunked", 400, "before")]
