@@ -80,7 +80,7 @@ internal static class GrowingCommands
         {
             GrantLease grant when LockWrites.IsLockLease(grant.Id) => Growth.Lock,
             GrantLease grant => grant.TimeToLive <= MaxUnknownLease ? Growth.UnknownLease : Growth.Data,
-            Put put when KeyLeases.IsRenewal(put) => Growth.None,
+            Put put when KeyLeases.IsRenewal(put) || KeyLeases.IsAbandonment(put) => Growth.None,
             Put put when conditions is not null && IsLockWrite(put, hasTotalOrder) =>
                 put.Lease != 0 || LockWrites.ReplacesRecord(put, conditions) || LockWrites.IsAkkaLease(put.Key)
                     ? Growth.Lock

@@ -46,6 +46,14 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
         }
     }
 
+    /// <summary>
+    /// The relatives of WPaxos that have no levels are upgraded all at once. In the other protocols without levels, an
+    /// older replica may execute the command.
+    /// </summary>
+    private bool SupportsStrictLeases => protocol.Promises.HasLevels
+        ? context.Epoch.Level >= Epoch.StrictLeasesLevel
+        : protocol.Promises.LimitsVersions;
+
     public byte[] MarkedBegin() => StoreBodies.MarkedBegin(
         context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
         unchecked((long)(context.Epoch.Identity?.Id ?? 0)));
@@ -61,6 +69,8 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
         }
 
         var reports = wantsRevisions && context.Epoch.Level >= Epoch.WriteRevisionsLevel;
-        return StoreBodies.Keyed(reports ? StoreBodies.ReportingRevisions(command.Span) : command.Span, Floor);
+        var body = reports ? StoreBodies.ReportingRevisions(command.Span) : command.Span;
+        var isStrict = SupportsStrictLeases && KeyLeases.DependsOnStrictLeases(StoreCommandReader.Read(command));
+        return StoreBodies.Keyed(body, Floor, hasStrictLeases: isStrict);
     }
 }

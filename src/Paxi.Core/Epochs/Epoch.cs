@@ -24,6 +24,9 @@ public sealed record Epoch
     /// <summary>The <see cref="Level"/> from which the store accepts additions.</summary>
     internal const int AdditionsLevel = 7;
 
+    /// <summary>The <see cref="Level"/> from which the commands of single-key leases are marked as strict.</summary>
+    internal const int StrictLeasesLevel = 8;
+
     /// <summary>The <see cref="Level"/> from which a transaction on several keys reports their revisions.</summary>
     internal const int WriteRevisionsLevel = 8;
 

@@ -9,8 +9,11 @@ namespace Paxi.Actors.Store;
 /// -id            starts the lease on this key
 ///  id            keeps the lease, which the key must have
 /// long.MinValue  with KeepsValue: restarts the time to live, and makes no revision
+/// -1             with KeepsValue: raises the revision of an absent key
 /// id            := bit 62 set, seconds (29 bits), random (33 bits)
 /// </code>
+/// Without <see cref="StoreCode.StrictLeases"/>, a put that keeps the lease restarts the time to live, and the store
+/// refuses -1.
 /// </summary>
 internal static class KeyLeases
 {
@@ -41,7 +44,30 @@ internal static class KeyLeases
     public static Conditional Revocation(string key, long id) =>
         new([Has(key, id)], [new DeleteRange(KeyRange.Of(key))], []);
 
+    /// <summary>
+    /// Revokes a lease whose first put may still arrive. If the key is absent, that put's <see cref="FirstPutGuard"/>
+    /// fails from then on. A key with another client's value is left alone.
+    /// </summary>
+    public static Conditional Abandonment(string key, long id) => Revocation(key, id) with
+    {
+        Else =
+        [
+            new Conditional([Condition.Absent(key)], [new Put(key, default) { KeepsValue = true, Lease = -1 }], []),
+        ],
+    };
+
     public static bool IsRenewal(Put put) => put is { Lease: long.MinValue, KeepsValue: true };
+
+    public static bool IsAbandonment(Put put) => put is { Lease: -1, KeepsValue: true };
+
+    /// <summary>Whether <see cref="StoreCode.StrictLeases"/> can change the effect of the command.</summary>
+    public static bool DependsOnStrictLeases(StoreCommand command) => command switch
+    {
+        // A FirstPutGuard contains a put with a positive lease.
+        Put put => put.KeepsLease || put.Lease > 0 || IsAbandonment(put),
+        Conditional conditional => conditional.Then.Concat(conditional.Else).Any(DependsOnStrictLeases),
+        _ => false,
+    };
 
     private static Condition Has(string key, long id) =>
         new(KeyRange.Of(key), EntryField.Lease, Relation.Equal) { Number = id };

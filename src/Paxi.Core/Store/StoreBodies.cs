@@ -11,7 +11,7 @@ namespace Paxi.Actors.Store;
 /// wrapper is a prefix of the body:
 /// <code>
 /// large := (Large | Extended), signature{7}, command                 raises the EntryLimits
-/// keyed := Keyed, signature{7}, [RevisionFloor, floor i64], [CreationFloors], [VersionLimit], command
+/// keyed := Keyed, signature{7}, [RevisionFloor, floor i64], [CreationFloors], [VersionLimit], [StrictLeases], command
 /// </code>
 /// A floor is a lower bound for new revisions or fencing tokens, which keeps earlier ones from being reused.
 /// </summary>
@@ -158,15 +158,22 @@ internal static class StoreBodies
     /// </summary>
     /// <param name="floor">The revisions that the command makes are above this; 0 for no floor.</param>
     /// <param name="creation">The floors for keys of which the store has no record.</param>
+    /// <param name="hasStrictLeases">Whether to add <see cref="StoreCode.StrictLeases"/>.</param>
     public static byte[] Keyed(
-        ReadOnlySpan<byte> body, long floor = 0, CreationFloors creation = default, VersionLimit limit = default)
+        ReadOnlySpan<byte> body, long floor = 0, CreationFloors creation = default, VersionLimit limit = default,
+        bool hasStrictLeases = false)
     {
         Span<byte> floorField = stackalloc byte[FloorBytes];
         floorField[0] = (byte)StoreCode.RevisionFloor;
         BinaryPrimitives.WriteInt64LittleEndian(floorField[1..], floor);
-        Span<byte> otherFields = stackalloc byte[creation.Bytes + limit.Bytes];
+        Span<byte> otherFields = stackalloc byte[creation.Bytes + limit.Bytes + (hasStrictLeases ? 1 : 0)];
         creation.Write(otherFields[..creation.Bytes]);
-        limit.Write(otherFields[creation.Bytes..]);
+        limit.Write(otherFields.Slice(creation.Bytes, limit.Bytes));
+        if (hasStrictLeases)
+        {
+            otherFields[^1] = (byte)StoreCode.StrictLeases;
+        }
+
         byte[] wrapped =
         [
             (byte)StoreCode.Keyed, .. Signature, .. floorField[..(floor > 0 ? FloorBytes : 0)], .. otherFields, .. body
@@ -180,8 +187,20 @@ internal static class StoreBodies
     }
 
     /// <summary>The command inside <see cref="Keyed"/>, or the body itself if it has no such wrapper.</summary>
-    public static ReadOnlySpan<byte> Unwrapped(ReadOnlySpan<byte> body) =>
-        IsKeyed(body) && AfterFloors(body) is var rest ? rest[VersionLimit.Read(rest).Bytes..] : body;
+    public static ReadOnlySpan<byte> Unwrapped(ReadOnlySpan<byte> body)
+    {
+        if (!IsKeyed(body))
+        {
+            return body;
+        }
+
+        var rest = AfterLimit(body);
+        return rest is [(byte)StoreCode.StrictLeases, ..] ? rest[1..] : rest;
+    }
+
+    /// <summary>Whether <see cref="Keyed"/> has added <see cref="StoreCode.StrictLeases"/>.</summary>
+    public static bool HasStrictLeases(ReadOnlySpan<byte> body) =>
+        IsKeyed(body) && AfterLimit(body) is [(byte)StoreCode.StrictLeases, ..];
 
     /// <summary>The limit that <see cref="Keyed"/> was given; without a count for any other body.</summary>
     public static VersionLimit VersionLimitOf(ReadOnlySpan<byte> body) =>
@@ -229,6 +248,12 @@ internal static class StoreBodies
     {
         var rest = keyed[KeyedBytes(RevisionFloorOf(keyed))..];
         return rest[CreationFloors.Read(rest).Bytes..];
+    }
+
+    private static ReadOnlySpan<byte> AfterLimit(ReadOnlySpan<byte> keyed)
+    {
+        var rest = AfterFloors(keyed);
+        return rest[VersionLimit.Read(rest).Bytes..];
     }
 
     private static bool OnlyReads(Conditional conditional, int depth) => depth <= StoreLimits.Depth

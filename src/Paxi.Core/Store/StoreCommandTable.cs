@@ -63,6 +63,12 @@ internal enum StoreCode : byte
     /// <summary>Not a command. It announces an <see cref="Add"/> in a <see cref="StoreRequest"/>.</summary>
     Additions = 36,
 
+    /// <summary>
+    /// Not a command. In a <see cref="Keyed"/> wrapper, it says that a put which keeps its key's lease also keeps the
+    /// deadline, and that a <see cref="FirstPutGuard"/> sees deleted keys. A stored log without it replays unchanged.
+    /// </summary>
+    StrictLeases = 38,
+
     /// <summary>A gateway answers it, so it is in no log.</summary>
     ScanKeys = 40,
 }
@@ -113,7 +119,7 @@ internal static class StoreCommandTable
         StoreCode.Extended => new(Extended, StoreAccess.Varies, StoreGrowth.Varies, Client, "extended"),
         StoreCode.ScanKeys => new(PerKey, Reads, StoreGrowth.None, Client, "scan"),
         StoreCode.None or StoreCode.RevisionFloor or StoreCode.CreationFloors or StoreCode.VersionLimit
-            or StoreCode.Additions => s_noCommand,
+            or StoreCode.Additions or StoreCode.StrictLeases => s_noCommand,
     };
 #pragma warning restore CS8524
 

@@ -108,7 +108,7 @@ public sealed record Put(string Key, ReadOnlyMemory<byte> Value) : StoreOperatio
 
     /// <summary>
     /// The ID of the lease to attach the key to, or 0 for none. The key is deleted when the lease expires or is
-    /// revoked.
+    /// revoked. A put does not restart the time to live of a lease that its key already has.
     /// </summary>
     public long Lease { get; init; }
 
@@ -118,7 +118,7 @@ public sealed record Put(string Key, ReadOnlyMemory<byte> Value) : StoreOperatio
     /// <summary>Whether the key keeps its current value. The key must exist.</summary>
     public bool KeepsValue { get; init; }
 
-    /// <summary>Whether the key keeps its current lease. The key must exist.</summary>
+    /// <summary>Whether the key keeps its current lease and deadline. The key must exist.</summary>
     public bool KeepsLease { get; init; }
 
     internal override StoreCode Code => StoreCode.Put;

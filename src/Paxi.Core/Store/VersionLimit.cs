@@ -7,7 +7,7 @@ namespace Paxi.Actors.Store;
 /// of the write, so all replicas apply the same limit at the same place in a key's log. It needs
 /// <see cref="FeatureLevel.WriteLimits"/>.
 /// <code>
-/// limit := 34, count u16      at the end of the wrapper of StoreBodies.Keyed
+/// limit := 34, count u16      after the floors in the wrapper of StoreBodies.Keyed
 /// </code>
 /// </summary>
 /// <param name="Count">Null for the setting <c>store.max-versions</c>.</param>

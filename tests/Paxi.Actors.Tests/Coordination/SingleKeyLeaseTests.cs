@@ -17,6 +17,10 @@ public sealed class SingleKeyLeaseTests : IDisposable
     private readonly KeyValueStore _store = new();
     private readonly UnsteadyClient _client = new();
 
+    /// <summary>False for a cluster whose upgrade is not finished.</summary>
+    private bool _isStrict = true;
+    private long _floor;
+
     public SingleKeyLeaseTests()
     {
         _store.OrderEachObject();
@@ -55,55 +59,179 @@ public sealed class SingleKeyLeaseTests : IDisposable
     }
 
     [Theory]
-    [InlineData("put", "k")]
-    [InlineData("then", "k")]
-    [InlineData("then", "other")]
-    [InlineData("then", "deleted")]
-    [InlineData("else", "other")]
-    public async Task A_late_first_put_fails_and_leaves_the_keys_of_a_successor(string form, string taken)
+    [InlineData("put", "holds")]
+    [InlineData("put", "holds before the upgrade")]
+    [InlineData("put", "deletes")]
+    [InlineData("then", "holds before the upgrade")]
+    [InlineData("then", "deletes")]
+    [InlineData("then", "is erased")]
+    [InlineData("else", "holds before the upgrade")]
+    [InlineData("else", "deletes")]
+    [InlineData("nested", "deletes")]
+    public async Task A_late_first_put_has_no_effect_after_a_successor(string form, string successor)
     {
+        _isStrict = successor != "holds before the upgrade";
         var lease = await Client.GrantLeaseAsync(TimeToLive);
-        StoreOperation[] writes =
-            [PutOf("k", lease), new Put("other", "old"), new DeleteRange(KeyRange.Of("deleted"))];
-        var isFirst = true;
-        _client.Network = (command, execute) =>
+        StoreOperation[] writes = [new Put("other", "old"), PutOf("k", lease), new DeleteRange(KeyRange.Of("kept"))];
+        Execute(new Put("kept", default));
+        BeforePuts("k", count: 1, () =>
         {
-            if (IsPutOf("k", command) && isFirst)
+            ((HeldLease)lease).Detach();
+            Execute(new Put("k", "successor"));
+            if (successor is "deletes" or "is erased")
             {
-                isFirst = false;
-                ((HeldLease)lease).Detach();
-                Execute(new Put(taken, "successor"));
+                Execute(new Delete("k"));
             }
 
-            return DeliverAsync(command, execute);
-        };
+            if (successor == "is erased")
+            {
+                Erase("k");
+            }
+        });
 
         var refused = await Assert.ThrowsAsync<StoreRefusedException>(() => form switch
         {
             "put" => Client.PutAsync(PutOf("k", lease)),
             "then" => Client.TransactIfAsync([], writes),
-            _ => Client.TransactIfAsync([Condition.ModifiedAt("absent", 9)], [], writes),
+            "else" => Client.TransactIfAsync([Condition.Present("absent")], [], writes),
+            _ => Client.TransactIfAsync([], [new Conditional([], writes, [])]),
         });
 
         Assert.Equal(StoreFault.NoSuchLease, refused.Fault);
-        var entry = await Client.GetEntryAsync(taken);
-        Assert.Equal(("successor", 0), (entry?.Text, entry?.Lease));
+        Assert.Equal(0, (await Client.GetEntryAsync("k"))?.Lease ?? 0);
+        Assert.Null(await Client.GetEntryAsync("other"));
+        Assert.NotNull(await Client.GetEntryAsync("kept"));
     }
 
     [Fact]
-    public async Task A_first_put_replaces_a_competing_write_while_its_lease_is_held()
+    public async Task A_known_floor_does_not_hide_the_successor_of_a_key_below_it()
+    {
+        Execute(new Put("k", default));
+        _floor = 100;
+        await Client.PutAsync(PutOf("new", await Client.GrantLeaseAsync(TimeToLive)));
+        var late = await PutWithoutAnswerAsync(PutOf("k", await Client.GrantLeaseAsync(TimeToLive)));
+        Execute(new Delete("k"));
+
+        Assert.Equal(Outcome.Failed, Execute(late).Outcome);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Disposing_stops_a_first_put_of_unknown_outcome_or_deletes_its_key(bool isLate)
     {
         var lease = await Client.GrantLeaseAsync(TimeToLive);
-        var competing = 2;
-        _client.Network = (command, execute) =>
-        {
-            if (IsPutOf("k", command) && competing-- > 0)
-            {
-                Execute(new Put("k", "competitor"));
-            }
+        var sent = await PutWithoutAnswerAsync(PutOf("k", lease));
+        var early = isLate ? null : Execute(sent);
 
-            return DeliverAsync(command, execute);
-        };
+        await lease.DisposeAsync();
+
+        Assert.Equal(isLate ? Outcome.Failed : Outcome.Done, (early ?? Execute(sent)).Outcome);
+        Assert.Null(await Client.GetEntryAsync("k"));
+    }
+
+    [Fact]
+    public async Task Disposing_does_not_touch_the_value_of_another_client()
+    {
+        var lease = await Client.GrantLeaseAsync(TimeToLive);
+        await PutWithoutAnswerAsync(PutOf("k", lease));
+        var written = Execute(new Put("k", "other")).Store!.Revision;
+
+        await lease.DisposeAsync();
+
+        Assert.Equal(written, (await Client.GetEntryAsync("k"))?.ModRevision);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_first_put_of_a_new_key_takes_one_command_beside_busy_keys(bool isStrict)
+    {
+        _isStrict = isStrict;
+        var lease = await Client.GrantLeaseAsync(TimeToLive);
+        var busy = new Conditional([], [new Add("count", 1), new Put("last", "")], []);
+        BeforePuts("k", int.MaxValue, () => Execute(busy));
+        _client.Sent.Clear();
+
+        var result = await Client.TransactIfAsync([], [new Put("last", "k"), PutOf("k", lease), new Add("count", 1)]);
+
+        Assert.True(result is { Results: [PutResult, PutResult, AddResult { Value: 2 }] });
+        Assert.Single(_client.Sent);
+    }
+
+    [Fact]
+    public async Task A_refusal_reports_the_revision_of_a_deleted_key_and_the_floor_of_all_new_keys()
+    {
+        Execute(new Put("used", default));
+        Execute(new Delete("used"));
+        _floor = 100;
+
+        Assert.Equal(2, await CountCommandsAsync("used"));
+        Assert.Equal(1, await CountCommandsAsync("new"));
+        _floor++;
+        Assert.Equal(2, await CountCommandsAsync("newer"));
+
+        async Task<int> CountCommandsAsync(string key)
+        {
+            var lease = await Client.GrantLeaseAsync(TimeToLive);
+            _client.Sent.Clear();
+            await Client.PutAsync(PutOf(key, lease));
+            return _client.Sent.Count;
+        }
+    }
+
+    [Fact]
+    public async Task A_branch_without_a_first_put_has_no_guard()
+    {
+        var lease = await Client.GrantLeaseAsync(TimeToLive);
+        BeforePuts("k", int.MaxValue, () => Execute(new Put("k", "holder")));
+
+        var result = await Client.TransactIfAsync(
+            [Condition.Absent("k")], [PutOf("k", lease)], [new Scan(KeyRange.Of("k"))]);
+
+        Assert.True(result is { Succeeded: false, Results: [ScanResult { Entries: [{ Text: "holder" }] }] });
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task One_transaction_starts_many_leases_on_existing_keys(bool isStrict)
+    {
+        _isStrict = isStrict;
+        List<Put> puts = [];
+        for (var number = 0; number < 120; number++)
+        {
+            ExecuteWithoutRevisions(new Set($"k{number}", "old"));
+            puts.Add(PutOf($"k{number}", await Client.GrantLeaseAsync(TimeToLive)));
+        }
+
+        Assert.True((await Client.TransactIfAsync([], puts)).Succeeded);
+
+        Assert.Equal(puts[^1].Lease, (await Client.GetEntryAsync(puts[^1].Key))?.Lease);
+    }
+
+    [Fact]
+    public async Task An_ended_lease_beside_a_first_put_is_reported_without_another_attempt()
+    {
+        var ended = await Client.GrantLeaseAsync(TimeToLive);
+        await ended.DisposeAsync();
+        var lease = await Client.GrantLeaseAsync(TimeToLive);
+
+        var refused = await Assert.ThrowsAsync<StoreRefusedException>(
+            () => Client.TransactIfAsync([], [PutOf("k", lease), PutOf("ended", ended)]));
+
+        Assert.Contains("\"ended\" does not have the lease", refused.Message, StringComparison.Ordinal);
+        Assert.Single(_client.Sent, static command => IsPutOf("k", command));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_first_put_replaces_a_competing_write_while_its_lease_is_held(bool isStrict)
+    {
+        _isStrict = isStrict;
+        var lease = await Client.GrantLeaseAsync(TimeToLive);
+        BeforePuts("k", count: 2, () => Execute(new Put("k", "competitor")));
 
         var result = await Client.PutAsync(PutOf("k", lease) with { WantsPrevious = true });
 
@@ -115,12 +243,15 @@ public sealed class SingleKeyLeaseTests : IDisposable
     [Fact]
     public async Task A_first_put_fails_without_effect_if_its_read_gets_no_answer()
     {
+        _isStrict = false;
+        Execute(new Put("k", "other"));
         var lease = await Client.GrantLeaseAsync(TimeToLive);
-        _client.Network = static (_, _) => Task.FromResult(UnsteadyClient.Silence);
+        _client.Network = (command, execute) =>
+            command is Scan ? Task.FromResult(UnsteadyClient.Silence) : DeliverAsync(command, execute);
 
         await Assert.ThrowsAsync<PaxiFailedException>(() => Client.PutAsync(PutOf("k", lease)));
 
-        Assert.DoesNotContain(_client.Sent, static command => IsPutOf("k", command));
+        Assert.True(Execute(new Scan(KeyRange.Of("k"))).Store is ScanResult { Entries: [{ Text: "other" }] });
     }
 
     [Fact]
@@ -163,7 +294,7 @@ public sealed class SingleKeyLeaseTests : IDisposable
         var lease = await Client.GrantLeaseAsync(TimeToLive);
         var answer = new TaskCompletionSource<Reply>();
         _client.Network = (command, execute) =>
-            !IsPutOf("k", command) || command is Conditional { When.Count: > 1 } || other == Outcome.Done
+            !IsPutOf("k", command) || command is Conditional { When: [{ Number: 99 }] } || other == Outcome.Done
                 ? DeliverAsync(command, execute)
             : other is null ? answer.Task
             : Task.FromResult(UnsteadyClient.Silence);
@@ -181,10 +312,34 @@ public sealed class SingleKeyLeaseTests : IDisposable
 
     private static bool IsPutOf(string key, Command command) => command switch
     {
-        Put put => put.Key == key && !KeyLeases.IsRenewal(put),
+        Put put => put.Key == key && !KeyLeases.IsRenewal(put) && !KeyLeases.IsAbandonment(put),
         Conditional conditional => conditional.Then.Concat(conditional.Else).Any(part => IsPutOf(key, part)),
         _ => false,
     };
+
+    /// <summary>Runs an action of another client before each of the next puts of the key arrives.</summary>
+    private void BeforePuts(string key, int count, Action action) => _client.Network = (command, execute) =>
+    {
+        if (IsPutOf(key, command) && count-- > 0)
+        {
+            action();
+        }
+
+        return DeliverAsync(command, execute);
+    };
+
+    private void Erase(string key)
+    {
+        _floor = _store.RevisionOf(new ObjectKey(key)).Mod;
+        _store.ReadObject(new ObjectKey(key), default);
+    }
+
+    private void ExecuteWithoutRevisions(Command command)
+    {
+        var body = new WireWriter();
+        KeyValueCodec.Write(command, body);
+        _store.Execute(body.WrittenSpan, new WireWriter());
+    }
 
     /// <returns>The command as it was sent. It has not been executed.</returns>
     private async Task<Command> PutWithoutAnswerAsync(Put put)
@@ -216,7 +371,8 @@ public sealed class SingleKeyLeaseTests : IDisposable
             KeyValueCodec.Write(command, body);
             lock (_store)
             {
-                _store.Execute(StoreBodies.Keyed(body.WrittenSpan), result);
+                _store.Execute(
+                    StoreBodies.Keyed(body.WrittenSpan, creation: new(_floor, 0), hasStrictLeases: _isStrict), result);
             }
 
             return KeyValueCodec.ReadResult(command, result.ToArray());

@@ -45,6 +45,60 @@ public sealed class KeyExpiryTests
     }
 
     [Theory]
+    [InlineData("wpaxos", true)]
+    [InlineData("wpaxos", false)]
+    [InlineData("m2paxos", true)]
+    [InlineData("kpaxos", false)]
+    public void An_update_keeps_the_deadline_of_the_last_renewal(string algorithm, bool namesLease)
+    {
+        using var store = new StoreCluster(algorithm, TwoZones);
+        var expiries = new Expiries(store);
+        var update = new Put("k", "w") { Lease = namesLease ? Lease : 0, KeepsLease = !namesLease };
+        store.Do<PutResult>(First);
+        store.Do<PutResult>(update);
+        store.Advance(2);
+        var renewedAt = store.Now;
+        store.Do<ConditionalResult>(KeyLeases.Renewal("k", Lease));
+        store.Advance(1);
+        store.Do<PutResult>(update);
+        store.Advance(1);
+        store.Do<ConditionalResult>(new Conditional([], [new Put("another", "v"), update], []));
+
+        Assert.InRange(expiries.Await(1) - renewedAt, TimeToLive, TimeToLive + 0.3);
+        store.Advance(1);
+        Assert.Equal((0, 6), Found(store));
+        store.AssertSound();
+    }
+
+    [Fact]
+    public void A_put_with_a_new_time_to_live_starts_it_after_an_update()
+    {
+        using var store = new StoreCluster("wpaxos");
+        var expiries = new Expiries(store);
+        store.Do<PutResult>(First);
+        store.Do<PutResult>(new Put("k", "w") { KeepsLease = true });
+        store.Advance(2);
+        var sentAt = store.Now;
+        store.Do<PutResult>(new Put("k", "x") { TimeToLive = TimeSpan.FromSeconds(TimeToLive) });
+
+        Assert.InRange(expiries.Await(1) - sentAt, TimeToLive, TimeToLive + 0.3);
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void A_late_first_put_does_not_replace_a_successor(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, TwoZones);
+        var put = First with { Lease = Lease };
+        store.Do<PutResult>(new Put("k", "successor"));
+
+        store.Refused(default(FirstPutGuard).Around(put), StoreFault.NoSuchLease);
+
+        Assert.True(store.Do<ConditionalResult>(new FirstPutGuard(Revision: 2, Floor: 0).Around(put)).Succeeded);
+        store.AssertSound();
+    }
+
+    [Theory]
     [InlineData("wpaxos")]
     [InlineData("vpaxos")]
     public void A_neighbour_expires_the_key_of_a_replica_that_has_failed(string algorithm)

@@ -56,7 +56,9 @@ internal sealed class KeyFloors(ReplicaContext context, IStateMachine machine)
         }
 
         var revisionFloor = Math.Max(Math.Max(_settingFloor, _clockFloor), StoreBodies.RevisionFloorOf(command));
-        return StoreBodies.Keyed(StoreBodies.Unwrapped(command), revisionFloor, _creationFloors, limit);
+        return StoreBodies.Keyed(
+            StoreBodies.Unwrapped(command), revisionFloor, _creationFloors, limit,
+            StoreBodies.HasStrictLeases(command));
     }
 
     /// <summary>A forwarded command may have other floors than this replica.</summary>

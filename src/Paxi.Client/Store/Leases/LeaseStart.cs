@@ -2,30 +2,54 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
-// The store learns of a single-key lease from its first put, so it cannot tell that a delayed one comes after the lease
-// has ended. The client therefore reads the revisions of all keys that the command writes, then checks that it still
-// holds the lease, and makes the command conditional on those revisions. However late the command arrives, it replaces
-// only what the keys held while the lease was valid.
-
-/// <summary>Sends a command that starts a single-key lease, so that it cannot overwrite a successor's keys.</summary>
-/// <param name="operation">A put or a transaction.</param>
-internal sealed class LeaseStart(StoreClientBase store, StoreOperation operation)
+/// <summary>
+/// Sends the commands that start single-key leases, with a <see cref="FirstPutGuard"/> for each. The first attempt
+/// expects new keys. After a refusal, it sends the command again with their revisions. Thread-safe.
+/// </summary>
+internal sealed class LeaseStart(StoreClientBase store, Func<Command, CancellationToken, Task<Reply>> send)
 {
-    /// <summary>An attempt fails only if another write succeeds, so this many writers can compete for a key.</summary>
+    /// <summary>A later attempt fails only after a sweep or another write of a leased key.</summary>
     private const int MaxAttempts = 100;
 
-    /// <param name="mark">Marks the puts whose lease is still held and has not started.</param>
+    /// <summary>The floor of new keys that a refusal has last reported.</summary>
+    private long _floor;
+
+    /// <param name="operation">A put or a transaction.</param>
+    /// <param name="isFirstPut">Whether the put's lease has not started, and is still held now.</param>
     public async Task<Reply> SendAsync(
-        Func<StoreOperation, StoreOperation> mark, Func<Command, CancellationToken, Task<Reply>> send,
-        CancellationToken cancellation)
+        StoreOperation operation, Func<Put, bool> isFirstPut, CancellationToken cancellation)
     {
-        string[] keys = [.. WrittenKeys(operation).Distinct()];
+        Dictionary<string, long> revisions = [];
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            Condition[] unchanged;
+            // The guards are safe only if their numbers are read before the leases are checked.
+            var floor = Volatile.Read(ref _floor);
+            Dictionary<string, long> expected = [];
+            var guarded = ReplacePuts(operation, Guard);
+            var reply = await send(guarded, cancellation).ConfigureAwait(false);
+            if (reply.Outcome == Outcome.Done)
+            {
+                return reply with { Store = WithoutGuards(guarded, reply.Store!) };
+            }
+
+            if (expected.Count == 0 || reply.Outcome != Outcome.Failed
+                || reply.Store is not StoreRefusal { Fault: StoreFault.NoSuchLease } refusal)
+            {
+                return reply;
+            }
+
+            var reported = FirstPutGuard.ReportedBy(refusal);
+            if (reported is not null)
+            {
+                Volatile.Write(ref _floor, reported.Value.Floor);
+            }
+
             try
             {
-                unchanged = await Task.WhenAll(keys.Select(key => ReadAsync(key, cancellation))).ConfigureAwait(false);
+                // A refusal has at most the revision of one key, and does not say of which.
+                revisions = reported is not null && expected.Count == 1
+                    ? new() { [expected.Keys.Single()] = reported.Value.Revision }
+                    : await ReadRevisionsAsync([.. expected.Keys], operation, cancellation).ConfigureAwait(false);
             }
             catch (PaxiException fault)
             {
@@ -33,73 +57,80 @@ internal sealed class LeaseStart(StoreClientBase store, StoreOperation operation
                 return fault.Reply with { Outcome = Outcome.Failed };
             }
 
-            var reply = await send(Guarded(mark(operation), unchanged), cancellation).ConfigureAwait(false);
-            if (reply.Outcome != Outcome.Done)
+            // No guard has failed, so the refusal is about another lease of the transaction.
+            if (reported is null && expected.All(pair => revisions[pair.Key] <= pair.Value))
             {
                 return reply;
             }
 
-            if (ResultOf((ConditionalResult)reply.Store!) is { } result)
+            StoreOperation Guard(Put put)
             {
-                return reply with { Store = result };
+                if (!isFirstPut(put))
+                {
+                    return put;
+                }
+
+                expected[put.Key] = revisions.GetValueOrDefault(put.Key);
+                return new FirstPutGuard(expected[put.Key], floor).Around(put);
             }
         }
 
         return Replies.Failed(
-            $"other clients changed the keys during all {MaxAttempts} attempts at the lease's first put; try again",
+            $"other clients wrote the leased key during all {MaxAttempts} attempts at its first put; try again, or use "
+            + "a key that fewer clients write",
             FailureKind.Overloaded);
     }
 
-    private static IEnumerable<string> WrittenKeys(StoreOperation operation) => operation switch
-    {
-        Put put => [put.Key],
-        Add add => [add.Key],
+    private static StoreOperation ReplacePuts(StoreOperation operation, Func<Put, StoreOperation> replace) =>
+        operation switch
+        {
+            Put put => replace(put),
+            Conditional conditional => conditional with
+            {
+                Then = [.. conditional.Then.Select(part => ReplacePuts(part, replace))],
+                Else = [.. conditional.Else.Select(part => ReplacePuts(part, replace))],
+            },
+            _ => operation,
+        };
 
-        // The store refuses to delete a range of several keys.
-        DeleteRange delete => [KeyEncoding.GetString(delete.Range.Start.Span)],
-        Conditional conditional => conditional.Then.Concat(conditional.Else).SelectMany(WrittenKeys),
-        _ => [],
+    /// <summary>The result of the caller's operation.</summary>
+    private static StoreResult WithoutGuards(StoreOperation sent, StoreResult result) => (sent, result) switch
+    {
+        (Conditional guard, ConditionalResult { Results: [var put] }) when FirstPutGuard.Of(guard) is not null => put,
+        (Conditional conditional, ConditionalResult parts) => parts with
+        {
+            Results = [.. (parts.Succeeded ? conditional.Then : conditional.Else).Zip(parts.Results, WithoutGuards)],
+        },
+        _ => result,
     };
 
-    /// <summary>Only the outermost branch may have a time to live, so the guard cannot enclose a transaction.</summary>
-    private static Conditional Guarded(StoreOperation write, Condition[] guard) => write is Conditional conditional
-        ? conditional with
-        {
-            When = [.. guard, .. conditional.When],
-            Else = [new Conditional(guard, conditional.Else, [])],
-        }
-        : new(guard, [write], []) { Mode = write.Mode, Timeout = write.Timeout, HasPriority = write.HasPriority };
-
-    /// <summary>The result of the caller's operation; null if a key had changed, so that nothing was written.</summary>
-    private StoreResult? ResultOf(ConditionalResult guarded) => (operation, guarded) switch
+    /// <param name="write">The reads get its timeout and priority.</param>
+    private async Task<Dictionary<string, long>> ReadRevisionsAsync(
+        string[] keys, StoreOperation write, CancellationToken cancellation)
     {
-        (Put, { Succeeded: true }) => guarded.Results[0] with { Revision = guarded.Revision },
-        (_, { Succeeded: true }) => guarded,
-        (_, { Results: [ConditionalResult { Succeeded: true } other] }) => guarded with { Results = other.Results },
-        _ => null,
-    };
+        return keys.Zip(await Task.WhenAll(keys.Select(ReadAsync)).ConfigureAwait(false)).ToDictionary();
 
-    /// <summary>The condition that the key is as it is now.</summary>
-    private async Task<Condition> ReadAsync(string key, CancellationToken cancellation)
-    {
-        var scan = new Scan(KeyRange.Of(key)) { KeysOnly = true };
-        var entries = (await DoAsync<ScanResult>(scan).ConfigureAwait(false)).Entries;
-
-        // A key that was written before revisions were enabled has none yet.
-        if (entries is [{ ModRevision: <= 0 }])
+        async Task<long> ReadAsync(string key)
         {
-            var counted = await DoAsync<ConditionalResult>(RangeReader.StartingRevisions(scan)).ConfigureAwait(false);
-            entries = ((ScanResult)counted.Results[0]).Entries;
+            var scan = new Scan(KeyRange.Of(key)) { KeysOnly = true };
+            var found = await DoAsync(scan).ConfigureAwait(false);
+
+            // A key that was written before revisions were enabled has none yet.
+            return found is ScanResult { Entries: [{ ModRevision: <= 0 }] }
+                ? (await DoAsync(RangeReader.StartingRevisions(scan)).ConfigureAwait(false)).Revision
+                : found.Revision;
         }
 
-        return Condition.ModifiedAt(key, entries is [var entry] ? entry.ModRevision : 0);
-
-        async Task<T> DoAsync<T>(StoreOperation read)
-            where T : StoreResult
+        async Task<StoreResult> DoAsync(StoreOperation read)
         {
-            read = read with { Timeout = operation.Timeout, HasPriority = operation.HasPriority };
+            read = read with { Timeout = write.Timeout, HasPriority = write.HasPriority };
             var reply = await store.SendAsync(read, cancellation).ConfigureAwait(false);
-            return reply.Outcome == Outcome.Done ? (T)reply.Store! : throw StoreClientBase.Fault(reply, isRead: true);
+            if (reply.Outcome != Outcome.Done)
+            {
+                throw StoreClientBase.Fault(reply, isRead: true);
+            }
+
+            return reply.Store!;
         }
     }
 }

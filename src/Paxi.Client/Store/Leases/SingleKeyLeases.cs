@@ -12,6 +12,7 @@ internal sealed class SingleKeyLeases(
     StoreClientBase store, LeaseManager leases, Func<Command, CancellationToken, Task<Reply>> send)
 {
     private readonly ConcurrentDictionary<long, Binding> _held = [];
+    private readonly LeaseStart _start = new(store, send);
     private volatile bool _hasKeyLogs;
 
     /// <summary>
@@ -94,7 +95,7 @@ internal sealed class SingleKeyLeases(
 
         var sending = bound.TrueForAll(static binding => binding.IsWritten)
             ? send(operation, cancellation)
-            : new LeaseStart(store, operation).SendAsync(MarkStartingPuts, send, cancellation);
+            : _start.SendAsync(operation, IsFirstPut, cancellation);
         var reply = await sending.ConfigureAwait(false);
         if (reply.Outcome == Outcome.Unknown)
         {
@@ -122,18 +123,8 @@ internal sealed class SingleKeyLeases(
     private bool HasHeldLease(Put put) =>
         _held.TryGetValue(put.Lease, out var binding) && binding.Lease is { Lost.IsCancellationRequested: false };
 
-    /// <summary>Marks the puts that start a lease. Later puts get no mark, so the store checks them.</summary>
-    private StoreOperation MarkStartingPuts(StoreOperation operation) => operation switch
-    {
-        Put put when HasHeldLease(put) && _held.GetValueOrDefault(put.Lease) is { IsWritten: false } =>
-            KeyLeases.Starting(put, put.Lease),
-        Conditional conditional => conditional with
-        {
-            Then = [.. conditional.Then.Select(MarkStartingPuts)],
-            Else = [.. conditional.Else.Select(MarkStartingPuts)],
-        },
-        _ => operation,
-    };
+    /// <summary>Any other put is sent as it is, so the store checks that its key has the lease.</summary>
+    private bool IsFirstPut(Put put) => HasHeldLease(put) && _held.GetValueOrDefault(put.Lease) is { IsWritten: false };
 
     /// <summary>
     /// The key of one lease. A renewal before the key is written finds nothing and still counts, because the time to
@@ -207,6 +198,11 @@ internal sealed class SingleKeyLeases(
             return result.Succeeded || !_expectsKey;
         }
 
-        public Conditional Release() => Volatile.Read(ref _key) is { } key ? KeyLeases.Revocation(key, id) : NoOp;
+        public Conditional Release() => Volatile.Read(ref _key) switch
+        {
+            null => NoOp,
+            var key when IsWritten => KeyLeases.Revocation(key, id),
+            var key => KeyLeases.Abandonment(key, id),
+        };
     }
 }

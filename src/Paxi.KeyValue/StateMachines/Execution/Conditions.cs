@@ -22,8 +22,15 @@ internal static class Conditions
     /// Queues the outcome of the transaction's conditions, followed by those of the nested transactions in the chosen
     /// branch.
     /// </summary>
+    /// <exception cref="InvalidCommandException">A <see cref="FirstPutGuard"/> does not hold.</exception>
     public static void Decide(Conditional conditional, MvccStore store, WorkBudget budget, Queue<bool> decisions)
     {
+        if (store.PerKey.HasStrictLeases && FirstPutGuard.Of(conditional) is { } guard)
+        {
+            var record = store.PerKey.RecordOf(conditional.When[0].Range.Start.Span);
+            guard.Check(record.Metadata.Mod, store.PerKey.CreationFloor);
+        }
+
         var holds = true;
         for (var index = 0; holds && index < conditional.When.Count; index++)
         {

@@ -133,7 +133,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         {
             var metadata = record.Metadata.Mod > 0 ? record.Metadata : new KeyMetadata(loss.RevisionFloor, 0, 1, 0);
             _keyRevisions.Replace(
-                key.Bytes, record with { Metadata = metadata with { Mod = loss.RevisionFloor }, BeforeAdditions = 0 });
+                key.Bytes, record with { Metadata = metadata with { Mod = loss.RevisionFloor }, BeforeUpdates = 0 });
         }
     }
 
@@ -251,6 +251,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         var isDone = false;
         _keyRevisions.SeesEveryCommand = _hasNoOrder;
         _keyRevisions.StartsCounting = code == StoreCode.Keyed;
+        _keyRevisions.HasStrictLeases = StoreBodies.HasStrictLeases(command);
         _keyRevisions.Floor = StoreBodies.RevisionFloorOf(command);
         (_keyRevisions.CreationFloor, var fenceFloor) = StoreBodies.CreationFloorsOf(command);
         try

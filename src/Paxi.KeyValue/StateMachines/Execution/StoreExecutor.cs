@@ -197,6 +197,13 @@ internal sealed class StoreExecutor
         var key = _key.AsSpan(0, KeyEncoding.GetBytes(put.Key, _key));
         var number = _store.Keys.Find(key, out var versions);
         var before = _store.StateOf(number);
+        if (number < 0 && _store.PerKey.HasStrictLeases && KeyLeases.IsAbandonment(put))
+        {
+            _store.PerKey.Delete(key, wasPresent: false);
+            _budget.WriteNoEntry();
+            return;
+        }
+
         if (number < 0 && (put.KeepsValue || put.KeepsLease))
         {
             throw _store.Refusal(StoreFault.NoSuchKey,
@@ -210,6 +217,7 @@ internal sealed class StoreExecutor
             return;
         }
 
+        var keepsDeadline = _store.PerKey.HasStrictLeases && (put.KeepsLease || put.Lease == before.Metadata.Lease);
         if (put.Lease != 0 && HasPerKeyRevisions)
         {
             put = put with { Lease = LeaseOfKey(put.Lease, before.Metadata.Lease, key) };
@@ -230,8 +238,7 @@ internal sealed class StoreExecutor
             _budget.WriteNoEntry();
         }
 
-        _store.Put(number, key, value, put.KeepsLease ? before.Metadata.Lease : put.Lease, versionLimit);
-        _store.CheckUndoBytes();
+        Write(number, key, value, put.KeepsLease ? before.Metadata.Lease : put.Lease, versionLimit, keepsDeadline);
     }
 
     private void Add(Add add)
@@ -249,9 +256,16 @@ internal sealed class StoreExecutor
 
         var value = Encoding.UTF8.GetBytes(Text((long)sum));
         var versionLimit = VersionsWithRoom(key, value, versions);
-        var record = HasPerKeyRevisions ? _store.PerKey.RecordOf(key) : default;
         _budget.WriteNumber((long)sum);
-        _store.Put(number, key, value, before.Metadata.Lease, versionLimit);
+        Write(number, key, value, before.Metadata.Lease, versionLimit, keepsDeadline: HasPerKeyRevisions);
+    }
+
+    /// <param name="keepsDeadline">Whether the time to live of a single-key lease goes on, instead of starting.</param>
+    private void Write(
+        int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, int versionLimit, bool keepsDeadline)
+    {
+        var record = keepsDeadline ? _store.PerKey.RecordOf(key) : default;
+        _store.Put(number, key, value, lease, versionLimit);
         if (record.Metadata.Lease != 0)
         {
             _store.PerKey.KeepDeadline(key, record);

@@ -10,14 +10,14 @@ namespace Paxi.Actors.StateMachines;
 // gives it revision 1.
 
 /// <summary>The metadata of a key that has its own revisions (<see cref="KeyRevisions"/>).</summary>
-/// <param name="Renewals">How often its lease was renewed since its last put.</param>
-/// <param name="BeforeAdditions">
-/// For a key with a lease: its revision before the additions since its last put, or 0 if there are none.
+/// <param name="Renewals">How often its lease was renewed since the put that started it.</param>
+/// <param name="BeforeUpdates">
+/// For a key with a lease: its revision before the latest writes that kept its deadline, or 0 if there are none.
 /// </param>
-internal readonly record struct KeyRecord(KeyMetadata Metadata, long Renewals = 0, long BeforeAdditions = 0)
+internal readonly record struct KeyRecord(KeyMetadata Metadata, long Renewals = 0, long BeforeUpdates = 0)
 {
-    /// <summary>The revision of the last write that restarted the time to live, which an addition does not.</summary>
-    public long LeaseRevision => BeforeAdditions > 0 ? BeforeAdditions : Metadata.Mod;
+    /// <summary>The revision of the last write that started the time to live.</summary>
+    public long LeaseRevision => BeforeUpdates > 0 ? BeforeUpdates : Metadata.Mod;
 }
 
 /// <summary>
@@ -26,14 +26,14 @@ internal readonly record struct KeyRecord(KeyMetadata Metadata, long Renewals = 
 /// write raises its revision, and its record outlives a delete.
 /// <code>
 /// header := 0, form (1), create revision, mod revision, version, lease, renewals if it has a lease; varints
-///         | 0, form (2), the same, revision before additions
+///         | 0, form (2), the same, revision before the writes that kept the deadline
 /// </code>
 /// The header precedes the versions in the state of a counted key. An uncounted key's state never begins with 0.
 /// </summary>
 internal sealed class KeyRevisions
 {
     private const byte Form = 1;
-    private const byte FormWithAdditions = 2;
+    private const byte FormWithUpdates = 2;
 
     /// <summary>The approximate memory of a record, in addition to its key.</summary>
     public const int RecordBytes = 96;
@@ -62,6 +62,9 @@ internal sealed class KeyRevisions
     /// <summary>Like <see cref="Floor"/>, but only for a key that has neither a value nor a record.</summary>
     public long CreationFloor { get; set; }
 
+    /// <summary>Whether the command that is being executed has <see cref="StoreCode.StrictLeases"/>.</summary>
+    public bool HasStrictLeases { get; set; }
+
     /// <summary>The <see cref="Floor"/> of the last command that changed a record.</summary>
     public long LastFloor { get; private set; }
 
@@ -88,7 +91,7 @@ internal sealed class KeyRevisions
 
         var reader = new WireReader(state[1..]);
         var form = reader.Byte();
-        if (form is not (Form or FormWithAdditions))
+        if (form is not (Form or FormWithUpdates))
         {
             throw new WireFormatException(
                 $"the state of a key has form {form}; this version reads forms 1 and 2. Upgrade this replica");
@@ -97,10 +100,10 @@ internal sealed class KeyRevisions
         var metadata = new KeyMetadata(
             (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt());
         var renewals = metadata.Lease == 0 ? 0 : (long)reader.VarUInt();
-        var beforeAdditions = form == FormWithAdditions ? (long)reader.VarUInt() : 0;
+        var beforeUpdates = form == FormWithUpdates ? (long)reader.VarUInt() : 0;
         versions = reader.Raw(reader.Remaining);
         return metadata is { Mod: > 0, Create: >= 0, Version: >= 0 } && metadata.Version == 0 == versions.IsEmpty
-            ? new KeyRecord(metadata, renewals, beforeAdditions)
+            ? new KeyRecord(metadata, renewals, beforeUpdates)
             : throw new WireFormatException("the revision in the state of a key does not match its versions");
     }
 
@@ -150,12 +153,12 @@ internal sealed class KeyRevisions
         }
     }
 
-    /// <summary>Records the deletion of an existing key.</summary>
-    public void Delete(ReadOnlySpan<byte> key)
+    /// <summary>Records a deletion, which raises the revision even if the key was absent.</summary>
+    public void Delete(ReadOnlySpan<byte> key, bool wasPresent = true)
     {
         if (IsCounted(key, out var before))
         {
-            var revision = Math.Max(OrInitialMetadata(before, isPresent: true).Mod, Floor) + 1;
+            var revision = Math.Max(OrInitialMetadata(before, wasPresent).Mod, Floor) + 1;
             SetUndoable(key, new KeyRecord(new KeyMetadata(0, revision, 0, 0)));
         }
     }
@@ -169,11 +172,11 @@ internal sealed class KeyRevisions
         }
     }
 
-    /// <summary>Lets the time to live go on after the put of an addition, whose undo covers this too.</summary>
+    /// <summary>Lets the time to live go on after a put, whose undo covers this too.</summary>
     /// <param name="before">The key's record before that put.</param>
     public void KeepDeadline(ReadOnlySpan<byte> key, in KeyRecord before) =>
         Replace(
-            key.ToArray(), before with { Metadata = RecordOf(key).Metadata, BeforeAdditions = before.LeaseRevision });
+            key.ToArray(), before with { Metadata = RecordOf(key).Metadata, BeforeUpdates = before.LeaseRevision });
 
     /// <summary>Ends a command. If it was refused, its changes are rolled back.</summary>
     public void EndCommand(bool isDone)
@@ -195,16 +198,16 @@ internal sealed class KeyRevisions
         if (RecordOf(key) is { Metadata.Mod: > 0 } record)
         {
             CheckPresence(record.Metadata, isPresent);
-            state.Write<byte>([0, record.BeforeAdditions > 0 ? FormWithAdditions : Form]);
+            state.Write<byte>([0, record.BeforeUpdates > 0 ? FormWithUpdates : Form]);
             record.Metadata.Write(state);
             if (record.Metadata.Lease != 0)
             {
                 state.WriteVarUInt((ulong)record.Renewals);
             }
 
-            if (record.BeforeAdditions > 0)
+            if (record.BeforeUpdates > 0)
             {
-                state.WriteVarUInt((ulong)record.BeforeAdditions);
+                state.WriteVarUInt((ulong)record.BeforeUpdates);
             }
         }
     }

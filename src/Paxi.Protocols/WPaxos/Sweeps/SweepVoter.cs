@@ -137,6 +137,13 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
     private void RecordAgreedKeys(int step, List<(FrozenLog Log, ObjectRemains Remains)> keys)
     {
         var (revision, fence) = (Next.RevisionFloor, Next.FenceFloor);
+
+        // Only a higher floor shows a FirstPutGuard that a key below the floor may have been erased.
+        if (keys.Exists(static key => key.Remains.Revision > 0))
+        {
+            revision++;
+        }
+
         foreach (var (_, remains) in keys)
         {
             (revision, fence) = (Math.Max(revision, remains.Revision), Math.Max(fence, remains.Fence));
