@@ -64,8 +64,13 @@ internal sealed class ShellClient : IClient
     private readonly Channel<string?> _answers = Channel.CreateUnbounded<string?>();
     private readonly TestProcess _shell;
 
-    public ShellClient(Replicas replicas, string program) =>
+    public ShellClient(Replicas replicas, string program)
+    {
         _shell = replicas.Run(program, ["shell"], line => _answers.Writer.TryWrite(line));
+
+        // A write may fail during the upgrade. A release that never stops a script only prints an error for this line.
+        _shell.Input.WriteLine("set +e");
+    }
 
     public async Task<Outcome> WriteAsync(string key, long value)
     {

@@ -38,11 +38,12 @@ public sealed class ScriptTests : CommandLineSpec
     public async Task The_shell_gives_json_to_each_line()
     {
         Cluster.Replica = static (_, _) => (HttpStatusCode.OK, Epoch);
-        Input = Encoding.UTF8.GetBytes("members\nput\nmembers --json\nnothing\nhelp get\nget 'k\n");
+        Input = Encoding.UTF8.GetBytes("set -e\nmembers\nmembers --json\nhelp get\nnothing\nmembers\n");
         var lines = (await RunAsync("shell --json")).Out.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal(
-            ["done", "failed", "done", "failed", "get", "failed"],
-            lines.Select(static line => line.Split('"')[3]));
+        Assert.Equal(["done", "done", "get", "failed"], lines.Select(static line => line.Split('"')[3]));
+
+        Input = "get 'k\n"u8.ToArray();
+        Assert.Equal("failed", (await RunAsync("shell --json")).Json.GetProperty("outcome").GetString());
     }
 
     [Theory]

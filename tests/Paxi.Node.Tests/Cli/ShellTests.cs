@@ -41,27 +41,38 @@ public sealed class ShellTests : CommandLineSpec
         Assert.Equal(1, Cluster.Disposed);
     }
 
-    [Fact]
-    public async Task AnErrorDoesNotEndIt()
+    [Theory]
+    [InlineData("put", 2, "put: KEY is missing: the key, 1 to 4096 bytes of UTF-8; see put --help")]
+    [InlineData("gte x", 2, "there is no command 'gte'; did you mean get?; help lists them")]
+    [InlineData("delete a", 1, "delete: failed, without effect: not in this test")]
+    public async Task A_script_stops_at_a_command_that_fails(string line, int status, string message)
     {
-        var ran = await ShellAsync("put\ngte x\ndelete a\nput a 1\n");
-        Assert.Equal("ok\n", ran.Out);
+        var ran = await ShellAsync($"put a 1\n\n{line}\nput b 1\n");
         Assert.Equal(
-            """
-            put: KEY is missing: the key, 1 to 4096 bytes of UTF-8; see put --help
-            there is no command 'gte'; did you mean get?; help lists them
-            delete: failed, without effect: not in this test
-
-            """.ReplaceLineEndings("\n"), ran.Error);
-        Assert.Equal(0, ran.Status);
+            (status, "ok\n", $"{message}\npaxi shell: stopped after line 3 with status {status}\n"),
+            (ran.Status, ran.Out, ran.Error));
     }
 
     [Fact]
-    public async Task EndsWithTheStatusOfTheLastCommand()
+    public async Task A_script_stops_at_an_unknown_outcome()
     {
-        Assert.Equal(2, (await ShellAsync("put a 1\nput\n")).Status);
-        Assert.Equal(1, (await ShellAsync("delete a\n")).Status);
-        Assert.Equal(0, (await ShellAsync("")).Status);
+        Cluster.Client = static _ => new Reply { Outcome = Outcome.Unknown, Error = "no answer" };
+        Assert.Equal(3, (await ShellAsync("put a 1\ndelete b\n")).Status);
+        Assert.Single(Cluster.Sent);
+    }
+
+    [Theory]
+    [InlineData("", 0, "")]
+    [InlineData("get absent\nput b 1", 0, "ok\n")]
+    [InlineData("set -euo pipefail\nput b 1\ndelete a\nput c 1", 1, "ok\n")]
+    [InlineData("set +e\ndelete a\nput b 1", 0, "ok\n")]
+    [InlineData("set +o errexit\ndelete a\nput b 1\ndelete a", 1, "ok\n")]
+    [InlineData("set +e\ndelete a\nput b 1\nset -e\ndelete a\nput c 1", 1, "ok\n")]
+    [InlineData("set +e\nput a\nput b 1", 2, "")]
+    public async Task Set_decides_whether_a_failure_stops_a_script(string script, int status, string output)
+    {
+        var ran = await ShellAsync(script);
+        Assert.Equal((status, output), (ran.Status, ran.Out));
     }
 
     [Fact]
@@ -74,9 +85,9 @@ public sealed class ShellTests : CommandLineSpec
     [Fact]
     public async Task TheVerbsThatRunProcessesAreNotThere()
     {
-        var ran = await ShellAsync("shell\nup\nhelp\nhelp put\n");
-        Assert.Contains("there is no command 'shell'", ran.Error, StringComparison.Ordinal);
-        Assert.Contains("there is no command 'up'", ran.Error, StringComparison.Ordinal);
+        Assert.Contains("there is no command 'shell'", (await ShellAsync("shell")).Error, StringComparison.Ordinal);
+        Assert.Contains("there is no command 'up'", (await ShellAsync("up")).Error, StringComparison.Ordinal);
+        var ran = await ShellAsync("help\nhelp put\n");
         Assert.Contains("  put 42 hello", ran.Out, StringComparison.Ordinal);
         Assert.Contains("Example: put 42 hello", ran.Out, StringComparison.Ordinal);
         Assert.DoesNotContain("paxi server", ran.Out, StringComparison.Ordinal);
@@ -86,7 +97,9 @@ public sealed class ShellTests : CommandLineSpec
     public async Task OneClusterASession()
     {
         var ran = await ShellAsync($"get a --config {ConfigurationFile}\n");
-        Assert.Equal("get: pass --config to paxi shell itself; a session uses only one cluster; see get --help\n", ran.Error);
+        Assert.StartsWith(
+            "get: pass --config to paxi shell itself; a session uses only one cluster; see get --help\n", ran.Error,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -122,7 +135,7 @@ public sealed class ShellTests : CommandLineSpec
     [InlineData("put b '\uFFFD\nput c 1\n'\n", "not valid UTF-8")]
     [InlineData("if cas a 1 2\nthen\nput c 1\nfi\n", "'if' is not supported")]
     [InlineData("function f {\nput c 1\n}\n", "'function' is not supported")]
-    [InlineData("set -euo pipefail\nput c 1\n", "'set -euo' is not supported")]
+    [InlineData("set -ex\nput c 1\n", "'set -ex' is not supported")]
     [InlineData("exit 1\nput c 1\n", "exit takes no argument")]
     public async Task A_script_stops_before_a_command_that_is_refused(string rest, string reason)
     {
@@ -156,23 +169,10 @@ public sealed class ShellTests : CommandLineSpec
         Assert.Empty(Cluster.Sent);
     }
 
-    [Fact]
-    public async Task An_argument_of_a_locked_command_is_not_standard_input()
-    {
-        var ran = await ShellAsync("paxi lock --ttl never a -- cat -\nput b 1\n");
-        Assert.Equal((0, "ok\n"), (ran.Status, ran.Out));
-    }
-
-    [Theory]
-    [InlineData("put a=- --tll 5")]
-    [InlineData("put a '' --tll=")]
-    public async Task A_script_continues_after_a_mistyped_command_without_input(string line)
-    {
-        var ran = await ShellAsync($"{line}\nput b 1\n");
-        Assert.Equal((0, "ok\n"), (ran.Status, ran.Out));
-    }
-
     [LinuxTheory]
+    [InlineData("put a")]
+    [InlineData("put a --stdin")]
+    [InlineData("put a --file no-such-file")]
     [InlineData("put a --file=- --ttl never")]
     [InlineData("put a --file:- --ttl never")]
     [InlineData("putt a --file /dev/fd/0")]
@@ -184,7 +184,7 @@ public sealed class ShellTests : CommandLineSpec
     {
         var ran = await ShellAsync($"{line}\nput b 1\n");
         Assert.Equal(2, ran.Status);
-        Assert.Contains("the lines after command 1 were not run", ran.Error, StringComparison.Ordinal);
+        Assert.Contains("stopped after line 1 with status 2", ran.Error, StringComparison.Ordinal);
         Assert.Empty(Cluster.Sent);
     }
 

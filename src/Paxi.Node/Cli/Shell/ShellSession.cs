@@ -11,8 +11,8 @@ using Paxi.Node.Embedded;
 namespace Paxi.Node.Cli;
 
 /// <summary>
-/// Runs the commands of <c>paxi shell</c> against one cluster. A script continues after a command that fails, but not
-/// after unsupported syntax or a request for standard input, because the following lines may belong to that command.
+/// Runs the commands of <c>paxi shell</c> against one cluster. A script stops at a command that fails, as in
+/// <c>sh -e</c>. After <c>set +e</c> it still stops at an invalid one, because the following lines may be its input.
 /// </summary>
 internal sealed class ShellSession
 {
@@ -42,7 +42,7 @@ internal sealed class ShellSession
     /// <summary>Whether each command runs as if it had <c>--json</c>.</summary>
     public bool IsJson { get; init; }
 
-    /// <returns>The exit status of a script's last command; 0 for an interactive session that the user ends.</returns>
+    /// <returns>The status of the last command that a script ran; 0 for a prompt that the user ends.</returns>
     public Task<int> RunAsync(CancellationToken cancellation) =>
         _script is null ? RunAtPromptAsync(cancellation) : RunScriptAsync(_script, cancellation);
 
@@ -58,14 +58,22 @@ internal sealed class ShellSession
         try
         {
             var status = ExitStatus.Good;
+            var stopsAtFailure = true;
             while (await Files.LoadAsync(commands.Read, running.Token) is { } words && IsCommand(words))
             {
+                if (ShellOptions.AreSetBy(words))
+                {
+                    stopsAtFailure = ShellOptions.StopsAtFailure(words, stopsAtFailure);
+                    status = ExitStatus.Good;
+                    continue;
+                }
+
                 status = await RunCommandAsync(words, running.Token) ?? status;
                 running.Token.ThrowIfCancellationRequested();
-                if (MayHaveInput(words, status))
+                if (status == ExitStatus.Usage || (stopsAtFailure && status != ExitStatus.Good))
                 {
-                    _context.Error.WriteLine($"paxi shell: the lines after command {_started} were not run");
-                    return ExitStatus.Usage;
+                    _context.Error.WriteLine($"paxi shell: stopped after line {commands.Line} with status {status}");
+                    break;
                 }
             }
 
@@ -131,7 +139,18 @@ internal sealed class ShellSession
 
         try
         {
-            return prompt.Read() is { } words && IsCommand(words) ? words : null;
+            if (prompt.Read() is not { } words || !IsCommand(words))
+            {
+                return null;
+            }
+
+            // A script that is pasted here would continue after a failure.
+            if (ShellOptions.AreSetBy(words))
+            {
+                throw new UsageException($"'set {words[1]}' works only in a script; pipe the commands to paxi shell");
+            }
+
+            return words;
         }
         catch (UsageException problem)
         {
@@ -201,7 +220,6 @@ internal sealed class ShellSession
         ["exit" or "quit"] => false,
         ["exit" or "quit", ..] => throw new UsageException($"{words[0]} takes no argument"),
         ["if" or "while" or "until" or "for" or "case" or "function" or "{" or "!", ..] => throw Unsupported(words[0]),
-        ["set", ['-', >= 'a' and <= 'z', ..] option, ..] => throw Unsupported($"set {option}"),
         _ => true,
     };
 

@@ -14,8 +14,9 @@ internal static class ShellSubcommand
             [
                 "All commands share one client. Tab completes commands, options, replicas and recent keys. "
                 + "Up and Down browse the history.",
-                "Ctrl-C stops the current command, and Ctrl-D or exit quits. From a pipe, "
-                + "the shell exits with the status of the last command.",
+                "Ctrl-C stops the current command, and Ctrl-D or exit quits.",
+                "A script from a pipe stops at the first command that is invalid or fails, and exits with its status. "
+                + "After the line set +e, only an invalid command stops it.",
                 "Quotes, backslashes and comments work as in sh, so a value can have several lines. Operators and "
                 + "expansions, such as ; and $, must be in single quotes. If not, a script stops with status 2.",
             ],
