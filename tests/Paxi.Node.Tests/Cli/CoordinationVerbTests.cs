@@ -35,7 +35,7 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     {
         Assert.Equal("1\n", await OutAsync("add n"));
         Assert.Equal("-4\n", await OutAsync("add n -5"));
-        Assert.Equal(42, (await RunAsync("add n 46 --json")).Json.GetProperty("sum").GetInt64());
+        Assert.Equal("42", (await RunAsync("add n 46 --json")).Json.GetProperty("sum").GetString());
         Assert.Equal(2, (await RunAsync("add n 1.5")).Status);
 
         await PutAsync("n", "one"u8.ToArray());

@@ -310,11 +310,12 @@ internal static class StoreSubcommands
 
     private static async Task<int> AddAsync(StoreCall call, Add add)
     {
-        var sum = (await call.DoAsync<AddResult>(add)).Value;
-        return call.Done(sum.ToString(CultureInfo.InvariantCulture), json =>
+        // The sum is text, like any value. Many JSON parsers would round a number above 2^53.
+        var sum = (await call.DoAsync<AddResult>(add)).Value.ToString(CultureInfo.InvariantCulture);
+        return call.Done(sum, json =>
         {
             json.WriteKey("key", add.Key);
-            json.WriteNumber("sum", sum);
+            json.WriteString("sum", sum);
         });
     }
 
