@@ -1,4 +1,5 @@
 using System.Globalization;
+using Paxi.Actors.Store;
 
 namespace Paxi.TestKit.Histories;
 
@@ -10,7 +11,7 @@ internal abstract record EdnValue
     {
         const int shown = 60;
         var text = ToString();
-        return Operation.Visible(text.Length <= shown ? text : $"{text[..shown]}…");
+        return Operation.Visible(text.Length <= shown ? text : $"{TextCut.Head(text, shown)}…");
     }
 }
 

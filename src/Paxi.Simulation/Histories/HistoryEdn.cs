@@ -8,7 +8,7 @@ namespace Paxi.TestKit.Histories;
 /// Reads a register history of Jepsen or Maelstrom (https://github.com/jepsen-io/history). An operation has two
 /// entries, its invocation and its completion, and the order of the entries is their order in real time. Keys and
 /// values must be atoms: only then can a cas <c>[old new]</c> be distinguished from <c>[key [old new]]</c>, and a
-/// register from a set.
+/// register from a set. The key may instead be in a field <c>:key</c>.
 /// </summary>
 internal sealed partial class HistoryEdn
 {
@@ -24,11 +24,19 @@ internal sealed partial class HistoryEdn
     /// <summary>For each process with an operation in progress, its index and its <c>:f</c>.</summary>
     private readonly Dictionary<long, (int Index, string Function)> _pending = [];
 
-    /// <summary>Whether values have the form <c>[key value]</c>. The first invocation decides that for all.</summary>
-    private bool? _hasKeys;
+    /// <summary>The first invocation decides this for all.</summary>
+    private KeyPlace? _keyPlace;
 
     private long _time = -1;
     private int _line;
+
+    /// <summary>Where the entries name their register.</summary>
+    private enum KeyPlace
+    {
+        Nowhere,
+        InValue,
+        InField,
+    }
 
     /// <summary>Whether the text begins with a map that has a keyword, possibly tagged or in a vector.</summary>
     public static bool Begins(byte[] head) => EdnStart().IsMatch(Encoding.UTF8.GetString(head));
@@ -74,7 +82,9 @@ internal sealed partial class HistoryEdn
         if (entry[":process"] is not EdnAtom { Integer: { } process })
         {
             // Fault injectors have names instead of numbers, and report only :info.
-            if (entry[":process"] is EdnAtom { Text: ":nemesis" } || type is EdnAtom { Text: ":info" })
+            var isFault = type is EdnAtom { Text: ":info" }
+                && entry[":f"] is not EdnAtom { Text: Read or Write or Cas };
+            if (isFault || entry[":process"] is EdnAtom { Text: ":nemesis" })
             {
                 return;
             }
@@ -87,6 +97,16 @@ internal sealed partial class HistoryEdn
             throw Error($":f is {entry[":f"].Excerpt()}; expected :read, :write or :cas, because {OnlyRegisters}");
         }
 
+        // No field can make an unknown outcome less certain.
+        if (type is not EdnAtom { Text: ":info" } && EdnFields.Fault(entry) is { } fault)
+        {
+            throw Error(fault);
+        }
+
+        var key = entry[":key"] is EdnAtom atom
+            ? TextOf(atom)
+            : throw Error($":key is {entry[":key"].Excerpt()}; a key cannot be a collection");
+
         // Threads read the clock before their entries are ordered, so :time is kept only where it fits the order.
         _time = entry[":time"] is EdnAtom { Integer: long time and < HistoryValidation.LastTime / 2 }
             ? Math.Max(time, _time + 1)
@@ -94,26 +114,26 @@ internal sealed partial class HistoryEdn
         switch (type)
         {
             case EdnAtom { Text: ":invoke" }:
-                Invoke(process, function.Text, entry[":value"]);
+                Invoke(process, function.Text, key, entry[":value"]);
                 break;
             case EdnAtom { Text: ":ok" }:
-                Succeed(EndPending(process, function.Text), function.Text, entry[":value"]);
+                Succeed(EndPending(process, function.Text, key), function.Text, entry[":value"]);
                 break;
             case EdnAtom { Text: ":fail" }:
                 // A failed cas does not prove a mismatch, because it may have failed for any reason.
-                var failed = EndPending(process, function.Text);
+                var failed = EndPending(process, function.Text, key);
                 _operations[failed] = _operations[failed] with { Ok = false, End = _time };
                 break;
             case EdnAtom { Text: ":info" }:
                 // The outcome stays unknown, so the operation may also take effect after this entry.
-                EndPending(process, function.Text);
+                EndPending(process, function.Text, key);
                 break;
             default:
                 throw Error($":type is {type.Excerpt()}; expected :invoke, :ok, :fail or :info");
         }
     }
 
-    private void Invoke(long process, string function, EdnValue value)
+    private void Invoke(long process, string function, string? key, EdnValue value)
     {
         if (_pending.TryGetValue(process, out var earlier))
         {
@@ -121,8 +141,15 @@ internal sealed partial class HistoryEdn
                 + "expected :ok, :fail or :info before its next :invoke");
         }
 
-        _hasKeys ??= KeyedOperationOf(function, value) is not null;
-        var operation = Interpret(function, value);
+        var valuePlace = KeyedOperationOf(function, value) is null ? KeyPlace.Nowhere : KeyPlace.InValue;
+        _keyPlace ??= key is null ? valuePlace : KeyPlace.InField;
+        if ((key is not null) != (_keyPlace == KeyPlace.InField))
+        {
+            throw Error($"only one of this :invoke and that of line {_operations[0].Line} has a :key; "
+                + "expected it in all operations or in none");
+        }
+
+        var operation = Interpret(function, key ?? OnlyKey, value);
         if (operation is { Kind: OperationKind.CompareAndSet, Value: null })
         {
             throw Error("a :cas to nil cannot be checked; record another value in place of nil");
@@ -133,17 +160,29 @@ internal sealed partial class HistoryEdn
     }
 
     /// <returns>The index of the operation that the process had in progress.</returns>
-    private int EndPending(long process, string function) =>
-        _pending.Remove(process, out var pending) && pending.Function == function
-            ? pending.Index
-            : throw Error($"process {process} has no {function} in progress; expected its :invoke on an earlier line");
+    private int EndPending(long process, string function, string? key)
+    {
+        if (!_pending.Remove(process, out var pending) || pending.Function != function)
+        {
+            throw Error($"process {process} has no {function} in progress; expected its :invoke on an earlier line");
+        }
+
+        // A completion need not repeat the key.
+        var invoked = _operations[pending.Index];
+        if (key is not null && key != invoked.Key)
+        {
+            throw Error($"the :key differs from that of the :invoke of line {invoked.Line}; expected the same in both");
+        }
+
+        return pending.Index;
+    }
 
     private void Succeed(int index, string function, EdnValue value)
     {
         var invoked = _operations[index];
 
         // The completion of a write or cas need not repeat the arguments.
-        var completed = function != Read && value == EdnAtom.Nil ? invoked : Interpret(function, value);
+        var completed = function != Read && value == EdnAtom.Nil ? invoked : Interpret(function, invoked.Key, value);
         if ((completed.Key, completed.Expected, completed.Value) != (invoked.Key, invoked.Expected, invoked.Value))
         {
             throw Error($":value is {value.Excerpt()}; expected the arguments of the :invoke of line {invoked.Line}");
@@ -158,18 +197,22 @@ internal sealed partial class HistoryEdn
         };
     }
 
-    private Operation Interpret(string function, EdnValue value)
+    /// <param name="key">The key, unless the values of this history have one.</param>
+    private Operation Interpret(string function, string key, EdnValue value)
     {
-        var hasKeys = _hasKeys == true;
-        if ((hasKeys ? KeyedOperationOf(function, value) : OperationOf(function, OnlyKey, value)) is { } operation)
+        var hasKeys = _keyPlace == KeyPlace.InValue;
+        if ((hasKeys ? KeyedOperationOf(function, value) : OperationOf(function, key, value)) is { } operation)
         {
             return operation;
         }
 
         var form = function == Cas ? "[OLD NEW]" : "VALUE";
-        var origin = _operations is [var first, ..]
-            ? $", because line {first.Line} has {(hasKeys ? "a" : "no")} key"
-            : $" or [KEY {form}]";
+        var origin = (_keyPlace, _operations) switch
+        {
+            (KeyPlace.InField, _) => ", because the key is in :key",
+            (_, [var first, ..]) => $", because line {first.Line} has {(hasKeys ? "a" : "no")} key",
+            _ => $" or [KEY {form}]",
+        };
         throw Error($"the :value of this {function} is {value.Excerpt()}; expected {(hasKeys ? $"[KEY {form}]" : form)}"
             + $"{origin}. Keys and values cannot be collections, and {OnlyRegisters}");
     }

@@ -22,7 +22,9 @@ public static partial class HistoryFile
     public const int LongestLine = 64 << 20;
 
     /// <summary>Reads a file.</summary>
-    /// <exception cref="HistoryException">A line is malformed, or the operations cannot be a history.</exception>
+    /// <exception cref="HistoryException">
+    /// A line is malformed, the operations cannot be a history, or none of them succeeded.
+    /// </exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static History Read(string path)
     {
@@ -31,8 +33,10 @@ public static partial class HistoryFile
     }
 
     /// <summary>Reads text to its end, in UTF-8 or in UTF-16 with a byte-order mark.</summary>
-    /// <exception cref="HistoryException">A line is malformed, or the operations cannot be a history.</exception>
-    public static History Read(Stream stream) => Parse(stream, RefuseCsv).History;
+    /// <exception cref="HistoryException">
+    /// A line is malformed, the operations cannot be a history, or none of them succeeded.
+    /// </exception>
+    public static History Read(Stream stream) => RequireSuccess(Parse(stream, RefuseCsv).History);
 
     /// <summary>
     /// Reads a file, and leaves it to <paramref name="readCsv"/> if it is neither JSON Lines nor EDN. The caller has
@@ -41,7 +45,8 @@ public static partial class HistoryFile
     internal static (History History, bool HasKeys) ReadAny(string path, Func<Stream, (History, bool)> readCsv)
     {
         using FileStream file = Open(path);
-        return Parse(file, readCsv);
+        var (history, hasKeys) = Parse(file, readCsv);
+        return (RequireSuccess(history), hasKeys);
     }
 
     /// <summary>Writes a history to a file as JSON Lines, in its order.</summary>
@@ -70,8 +75,8 @@ public static partial class HistoryFile
         stream.Flush();
     }
 
-    internal static HistoryException TooLong(int line) =>
-        new(line, $"a record has more than {LongestLine} bytes; check its quotes and line breaks");
+    internal static HistoryException TooLong(int line, int limit = LongestLine) =>
+        new(line, $"a record has more than {limit} bytes; check its quotes and line breaks");
 
     /// <summary>Tells a comment from a CSV row whose key begins like a comment.</summary>
     internal static bool EndsLikeCsvRow(ReadOnlySpan<byte> line) =>
@@ -79,6 +84,18 @@ public static partial class HistoryFile
 
     private static FileStream Open(string path) =>
         new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
+
+    /// <summary>A history without a success is linearizable, but says nothing about the system under test.</summary>
+    private static History RequireSuccess(History history)
+    {
+        if (history.Operations.Any(static operation => operation.Ok == true))
+        {
+            return history;
+        }
+
+        var problem = history.Operations.Count == 0 ? "the file has no operations" : "no operation succeeded";
+        throw new HistoryException(0, $"{problem}, so there is nothing to check; did the recording fail?");
+    }
 
     private static (History History, bool HasKeys) Parse(Stream stream, Func<Stream, (History, bool)> readCsv)
     {

@@ -147,7 +147,7 @@ internal sealed class HistoryJson
             throw new HistoryException(number, "expected a JSON object with the fields " + Names);
         }
 
-        Fields seen = Fields.None;
+        Fields seen = Fields.None, filled = Fields.None;
         long client = 0, start = 0;
         long? end = null;
         OperationKind kind = OperationKind.Get;
@@ -164,6 +164,7 @@ internal sealed class HistoryJson
 
             seen |= field;
             reader.Read();
+            filled |= reader.TokenType == JsonTokenType.Null ? Fields.None : field;
             switch (field)
             {
                 case Fields.Client: client = Number(ref reader, field, number); break;
@@ -181,6 +182,12 @@ internal sealed class HistoryJson
         }
 
         RequireFields(seen, kind, isPart, number);
+        RefuseUnusedFields(filled, kind, isPart, number);
+        if (swapped == true && ok == false)
+        {
+            throw new HistoryException(number, "swapped is true, but ok is false, which means that it had no effect");
+        }
+
         if (kind != OperationKind.Transaction && key is null)
         {
             throw new HistoryException(number, $"key is null; expected {Expectation(Fields.Key)}");
@@ -211,11 +218,36 @@ internal sealed class HistoryJson
         needed |= (seen & Fields.Op) != 0 && kind == OperationKind.Transaction ? Fields.Ops : Fields.Key;
         if ((needed & ~seen) != 0)
         {
-            Fields missing = needed & ~seen;
-            missing &= (Fields)(-(int)missing);
+            Fields missing = FirstOf(needed & ~seen);
             throw new HistoryException(number, $"missing field {Text(missing)}; expected {Expectation(missing)}");
         }
     }
+
+    /// <summary>
+    /// The checker would ignore such a field, although the file means something by it: a <c>set</c> with
+    /// <c>expected</c> is conditional, and a <c>get</c> with <c>value</c> has not found the key absent.
+    /// </summary>
+    /// <param name="filled">The fields that are present and not null.</param>
+    private static void RefuseUnusedFields(Fields filled, OperationKind kind, bool isPart, int number)
+    {
+        Fields own = kind switch
+        {
+            OperationKind.Get or OperationKind.Delete => Fields.Key | Fields.Result,
+            OperationKind.Set => Fields.Key | Fields.Value | Fields.Result,
+            OperationKind.CompareAndSet => Fields.Key | Fields.Value | Fields.Expected | Fields.Result | Fields.Swapped,
+            _ => Fields.Ops,
+        };
+        Fields common = Fields.Op | (isPart ? 0 : Fields.Client | Fields.Ok | Fields.Start | Fields.End);
+        Fields unused = filled & ~(own | common);
+        if (unused != Fields.None)
+        {
+            string what = Encoding.UTF8.GetString(Name(kind)) + (isPart ? " inside a txn" : "");
+            throw new HistoryException(
+                number, $"a {what} cannot have the field {Text(FirstOf(unused))}; expected only {Text(own | common)}");
+        }
+    }
+
+    private static Fields FirstOf(Fields fields) => fields & (Fields)(-(int)fields);
 
     private static Fields Field(ref Utf8JsonReader reader, int number)
     {
@@ -234,7 +266,8 @@ internal sealed class HistoryJson
             : Fields.None;
         if (field == Fields.None)
         {
-            throw new HistoryException(number, $"unknown field \"{reader.GetString()}\"; expected one of {Names}");
+            throw new HistoryException(
+                number, $"unknown field {Operation.Quote(reader.GetString())}; expected one of {Names}");
         }
 
         return field;
@@ -269,7 +302,7 @@ internal sealed class HistoryJson
 
         string found = reader.TokenType == JsonTokenType.String ? reader.GetString()! : Raw(ref reader);
         string expected = isPart ? "get, set, cas or delete inside a txn" : Kinds;
-        throw new HistoryException(number, $"unknown op \"{found}\"; expected {expected}");
+        throw new HistoryException(number, $"unknown op {Operation.Quote(found)}; expected {expected}");
     }
 
     private static long Number(ref Utf8JsonReader reader, Fields field, int number) =>

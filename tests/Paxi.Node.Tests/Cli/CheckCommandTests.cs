@@ -89,6 +89,42 @@ public sealed class CheckCommandTests : IDisposable
         Assert.Equal(_file + ".html", json.GetProperty("picture").GetString());
     }
 
+    [Theory]
+    [InlineData("""{"client":1,"op":"get","key":"a\u001b[2J\nb","result":"1","ok":true,"start":1,"end":2}""", 1)]
+    [InlineData("""{"a\u001b[2J\nb":1}""", 2)]
+    [InlineData("""{"op":"a\u001b[2J\nb"}""", 2)]
+    [InlineData("k,a,,0,a\u001b[2J", 2)]
+    [InlineData("""
+        {:process 0 :type :invoke :f :read :key "a\u001b[2J\ud800"}
+        {:process 0 :type :ok :f :read :value "\ud800"}
+        """, 1)]
+    public void The_text_of_a_history_is_printed_as_text(string history, int status)
+    {
+        Assert.Equal(status, Run(history));
+        var printed = $"{_output}{_error}";
+        Assert.Contains(@"a\u001b[2J", printed, StringComparison.Ordinal);
+        Assert.DoesNotContain('\u001b', printed);
+        Assert.DoesNotContain("\nb", printed, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("read 0", true)]
+    [InlineData("cas [0 1]", true)]
+    [InlineData("read 0|write 0", true)]
+    [InlineData("write 0|write 1|read 0", false)]
+    [InlineData("write 0|read nil", false)]
+    public void A_value_from_before_the_recording_is_named_as_a_cause(string operations, bool isNamed)
+    {
+        string[] types = ["invoke", "ok"];
+        var entries =
+            from operation in operations.Split('|')
+            let words = operation.Split(' ', 2)
+            from type in types
+            select $"{{:process 0, :type :{type}, :f :{words[0]}, :value {words[1]}}}\n";
+        Assert.Equal(CheckCommand.Violation, Run(string.Concat(entries)));
+        Assert.Equal(isNamed, _output.ToString().Contains("assumed to start as absent", StringComparison.Ordinal));
+    }
+
     private JsonElement LastLine() => JsonDocument.Parse(_output.ToString().TrimEnd().Split('\n')[^1]).RootElement;
 
     private int Run(string text, CheckLimits? limits = null)

@@ -47,12 +47,20 @@ public sealed class HistoryCsvTests
     [Trait("Category", "medium")]
     public void A_record_has_a_size_limit()
     {
-        byte[] bytes = new byte[3 * HistoryFile.LongestLine];
+        byte[] bytes = new byte[3 * HistoryCsv.LongestRecord];
         Array.Fill(bytes, (byte)'x');
         Encoding.UTF8.GetBytes("\nk,\"", bytes);
         var fault = Assert.Throws<HistoryException>(() => HistoryCsv.Read(new MemoryStream(bytes)));
         Assert.StartsWith("line 2: a record has more than", fault.Message, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData(HistoryCsv.MaxFields, "line 1: 16389 fields; expected")]
+    [InlineData(3 * HistoryCsv.LongestRecord, "line 1: a record has more than 4194304 bytes")]
+    public void The_fields_of_a_record_are_limited(int commas, string said) => Assert.StartsWith(
+        said,
+        Assert.Throws<HistoryException>(() => Read("k,a,,0,1" + new string(',', commas))).Message,
+        StringComparison.Ordinal);
 
     private static History Read(string text) => HistoryCsv.Read(new MemoryStream(Encoding.UTF8.GetBytes(text))).History;
 }

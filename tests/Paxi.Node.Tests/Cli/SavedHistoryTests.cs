@@ -66,6 +66,8 @@ public sealed class SavedHistoryTests : IDisposable
     [InlineData("sep=,\nk,a;b;c;d;e;f,,0,1\nk,,a;b;c;d;e;f,2,3", 0)]
     [InlineData("// recorded today\n  # by hand\nk,a,,0,1\nk,,a,2,3", 0)]
     [InlineData("//k,a,,0,1\n//k,,,2,3", 1)]
+    [InlineData("key,start,end,input,output\nk,0,1,a,\n# a, b, c, d, e\n#k,0,1,a,\n#k,2,3,,b", 1)]
+    [InlineData("k,a,a,0,1\nk,,a,2,3", 0)]
     [InlineData(Benchmark, 0)]
     public void Values_are_what_the_file_says(string text, int status) =>
         Assert.Equal(status, Check(text, Encoding.UTF8));
@@ -81,6 +83,12 @@ public sealed class SavedHistoryTests : IDisposable
     [Theory]
     [InlineData("", "the file has no operations")]
     [InlineData("key,input,output,start,end\n", "the file has no operations")]
+    [InlineData("k,a,,0,9223372036854775807", "no operation succeeded")]
+    [InlineData("""{"client":1,"op":"get","key":"k","ok":false,"start":0,"end":1}""", "no operation succeeded")]
+    [InlineData("{:process 0, :type :invoke, :f :write, :value 1}", "no operation succeeded")]
+    [InlineData("k,a,failed,0,1", "line 1: a write has the output \"failed\"")]
+    [InlineData("key,input,output,,start,end\nk,a,,0,0,1", "line 2: column 4 has no name, but holds \"0\"")]
+    [InlineData(",key,input,output,start,end\nfail,k,a,,0,1", "line 2: column 1 has no name")]
     [InlineData("[\n" + Json + "]", "line 1: a JSON array")]
     [InlineData("{\n\"client\":1}", "line 1: an object over several lines")]
     [InlineData("key,input,output,start,end,ok\nk,a,,0,1,false", "line 1: unexpected column \"ok\"")]

@@ -169,7 +169,31 @@ public class HistoryFileTests
     [InlineData("")]
     [InlineData("\n \n")]
     [InlineData("# recorded today\n// nothing happened")]
-    public void An_empty_file_is_an_empty_history(string text) => Assert.Empty(Read(text).Operations);
+    [InlineData("""{"client":1,"op":"set","key":"k","value":"a","ok":false,"start":0,"end":10}""")]
+    [InlineData("""{"client":1,"op":"set","key":"k","value":"a","ok":null,"start":0,"end":null}""")]
+    public void A_file_without_a_success_is_refused(string text) => Assert.EndsWith(
+        "did the recording fail?", Assert.Throws<HistoryException>(() => Read(text)).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("'op':'get','key':'k','value':'a'", "a get cannot have the field value")]
+    [InlineData("'op':'set','key':'k','value':'a','expected':'b'", "a set cannot have the field expected")]
+    [InlineData("'op':'set','key':'k','value':'a','swapped':false", "a set cannot have the field swapped")]
+    [InlineData("'op':'delete','key':'k','expected':'a'", "a delete cannot have the field expected")]
+    [InlineData("'op':'get','key':'k','ops':[{'op':'get','key':'j'}]", "a get cannot have the field ops")]
+    [InlineData("'op':'txn','swapped':false,'ops':[{'op':'get','key':'j'}]", "a txn cannot have the field swapped")]
+    [InlineData("'op':'txn','ops':[{'op':'get','key':'j','ok':false}]", "a get inside a txn cannot have the field ok")]
+    [InlineData("'op':'cas','key':'k','value':'a','swapped':true", "swapped is true, but ok is false")]
+    public void A_field_that_the_checker_would_ignore_is_refused(string fields, string said)
+    {
+        var line = $"{{'client':1,'ok':false,'start':0,'end':1,{fields}}}".Replace('\'', '"');
+        Assert.StartsWith(
+            $"line 1: {said}", Assert.Throws<HistoryException>(() => Read(line)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Any_operation_may_have_any_field_as_null() => Assert.Single(Read(
+        """{"client":1,"op":"get","key":"k","value":null,"expected":null,"swapped":null,"ok":true,"start":0,"end":1}""")
+        .Operations);
 
     [Fact]
     public void A_recorded_history_with_a_client_that_overlaps_itself_is_named()

@@ -9,6 +9,7 @@ namespace Paxi.TestKit.Tests.Histories;
 public sealed class JepsenHistoryTests
 {
     private const string Wrote1 = "0 invoke write 1|0 ok write 1|";
+    private const string WroteA1 = "0 invoke write 1 :key :a|0 ok write 1 :key :a|";
 
     [Theory]
     // A register starts as nil, and a read of nil is an answer like any other.
@@ -29,6 +30,11 @@ public sealed class JepsenHistoryTests
         "0 invoke cas [7 [nil 1]]|0 ok cas [7 [nil 1]]|1 invoke read [8 nil]|1 ok read [8 nil]")]
     [InlineData(Verdict.No, "0 invoke write [7 1]|0 ok write [7 1]|1 invoke read [7 nil]|1 ok read [7 nil]")]
     [InlineData(Verdict.Yes, "0 invoke cas [1 2]|1 invoke write 1|1 ok write nil|0 ok cas [1 2]")]
+    // The key may be in a field, which a completion need not repeat.
+    [InlineData(Verdict.Yes, WroteA1 + "0 invoke write 2 :key :b|0 ok write 2|0 invoke read nil :key :a|0 ok read 1")]
+    [InlineData(Verdict.No, WroteA1 + "0 invoke read nil :key :b|0 ok read 1 :key :b")]
+    [InlineData(Verdict.Yes, WroteA1 + "0 invoke cas [1 2] :key :a|0 ok cas [1 2] :key :a :node \"n1\"")]
+    [InlineData(Verdict.Yes, Wrote1 + "0 invoke write 2|0 info write 2 :anything true")]
     // Values are compared as in Clojure.
     [InlineData(Verdict.Yes, Wrote1 + "1 invoke read nil|1 ok read 1N")]
     [InlineData(Verdict.No, Wrote1 + "1 invoke read nil|1 ok read \"1\"")]
@@ -69,6 +75,16 @@ public sealed class JepsenHistoryTests
     [InlineData("0 invoke write 1|0 ok read 1", "line 2: process 0 has no :read in progress")]
     [InlineData("0 invoke write 1|0 invoke write 2", "line 2: process 0 has not completed its operation of line 1")]
     [InlineData("\"c1\" invoke write 1", "line 1: :process is \"c1\"; expected an integer or :nemesis")]
+    [InlineData("\"c1\" info write 1", "line 1: :process is \"c1\"; expected an integer or :nemesis")]
+    [InlineData("0 invoke write 1 :register 7", "line 1: the field :register is unknown")]
+    [InlineData("0 invoke cas [1 2]|0 ok cas [1 2] :swapped? false", "line 2: the field :swapped? is unknown")]
+    [InlineData("0 invoke write 1 :value 2", "line 1: the field :value appears twice")]
+    [InlineData("0 invoke write 1 :key [1 2]", "line 1: :key is [1 2]; a key cannot be a collection")]
+    [InlineData("0 invoke write [1 2] :key 1", "line 1: the :value of this :write is [1 2]; expected VALUE, because")]
+    [InlineData(WroteA1 + "0 invoke read nil", "line 3: only one of this :invoke and that of line 1 has a :key")]
+    [InlineData(Wrote1 + "0 invoke read nil :key :a", "line 3: only one of this :invoke and that of line 1 has a :key")]
+    [InlineData("0 invoke read nil|0 ok read 1 :key :a", "line 2: the :key differs from that of the :invoke of line 1")]
+    [InlineData("0 invoke write 1|0 fail write 1", "no operation succeeded")]
     [InlineData("0 done write 1", "line 1: :type is :done; expected")]
     [InlineData(Wrote1 + "0 invoke write \"1", "line 3: a \" is never closed")]
     [InlineData(Wrote1 + "0 invoke write 1 :error", "line 3: a map has a key without a value")]

@@ -18,7 +18,7 @@ internal static class CheckCommand
     /// <summary>The history is not linearizable.</summary>
     public const int Violation = 1;
 
-    /// <summary>The file is missing, malformed or without operations.</summary>
+    /// <summary>The file is missing, malformed or without a successful operation.</summary>
     public const int BadFile = 2;
 
     /// <summary>A limit was reached first, or the verdict depends on keys that the file does not name.</summary>
@@ -57,16 +57,14 @@ internal static class CheckCommand
         {
             var reason = Directory.Exists(file) ? "is a directory; name a history file"
                 : !File.Exists(file) ? "there is no such file"
-                : OneLine(problem.Message);
-            error.WriteLine($"{file}: {reason}");
+                : problem.Message;
+            PrintLine(error, $"{file}: {reason}");
             return BadFile;
         }
-
-        if (history.Operations.Count == 0)
+        catch (OutOfMemoryException)
         {
-            error.WriteLine(
-                $"{file}: the file has no operations, so there is nothing to check; did the recording fail?");
-            return BadFile;
+            PrintLine(error, $"{file}: the history does not fit in memory; split it by key, and check each part");
+            return Undecided;
         }
 
         CheckReport report = LinearizabilityChecker.Check(history, limits);
@@ -79,6 +77,11 @@ internal static class CheckCommand
                 Reason = "the file has no keys, and is not linearizable if all operations used the same key; "
                     + "if the run had one key (K = 1), use --one-key",
             };
+        }
+
+        if (report.Verdict == Verdict.No && InitialValue.MayExplain(history, report))
+        {
+            report = report with { Reason = $"{report.Reason}; {InitialValue.Assumption}" };
         }
 
         string? picture = report.Verdict == Verdict.No ? TryPicture(file + ".html", report, error) : null;
@@ -105,16 +108,16 @@ internal static class CheckCommand
         switch (report.Verdict)
         {
             case Verdict.Yes:
-                output.WriteLine($"{file}: linearizable ({size})");
+                PrintLine(output, $"{file}: linearizable ({size})");
                 break;
             case Verdict.Unknown:
-                output.WriteLine($"{file}: undecided ({size}): {report.Reason}");
+                PrintLine(output, $"{file}: undecided ({size}): {report.Reason}");
                 break;
             default:
-                output.WriteLine($"{file}: NOT linearizable ({size})");
-                output.WriteLine($"key {report.Key}: {report.Reason}");
+                PrintLine(output, $"{file}: NOT linearizable ({size})");
+                PrintLine(output, $"key {report.Key}: {report.Reason}");
                 FragmentText.Write(output, report);
-                output.WriteLine(picture is null ? "no picture written" : $"picture: {picture}");
+                PrintLine(output, picture is null ? "no picture written" : $"picture: {picture}");
                 break;
         }
     }
@@ -133,7 +136,7 @@ internal static class CheckCommand
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
         {
-            error.WriteLine($"{path}: the picture was not written: {OneLine(problem.Message)}");
+            PrintLine(error, $"{path}: the picture was not written: {problem.Message}");
             return null;
         }
         finally
@@ -169,5 +172,6 @@ internal static class CheckCommand
     private static string Count(int number, string what) =>
         string.Create(CultureInfo.InvariantCulture, $"{number:N0} {what}{(number == 1 ? "" : "s")}");
 
-    private static string OneLine(string text) => text.ReplaceLineEndings(" ");
+    /// <summary>Keys, values and file names must not control the terminal, or begin a line of their own.</summary>
+    private static void PrintLine(TextWriter writer, string line) => writer.WriteLine(Operation.Visible(line));
 }

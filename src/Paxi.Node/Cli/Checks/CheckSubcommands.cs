@@ -24,8 +24,8 @@ internal static class CheckSubcommands
             [
                 "If the history is not linearizable, the command prints the shortest violation that it finds, "
                 + "and writes a diagram of it to FILE.html.",
-                "Exit status: 0 linearizable, 1 not linearizable, 2 the file is missing, malformed or empty, "
-                + "3 undecided because a limit was reached or the operations have no keys.",
+                "Exit status: 0 linearizable, 1 not linearizable, 2 the file is missing or malformed, or no operation "
+                + "succeeded, 3 undecided because a limit was reached or the operations have no keys.",
             ],
         };
         subcommand.Add(file);

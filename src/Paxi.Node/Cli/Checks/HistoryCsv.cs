@@ -17,6 +17,12 @@ internal sealed partial class HistoryCsv
     /// <summary>The key given to all operations of a file without a key column.</summary>
     public const string NoKey = "*";
 
+    /// <summary>The parser needs many bytes for each field, and a record may consist of separators alone.</summary>
+    public const int LongestRecord = 4 << 20;
+
+    /// <summary>A spreadsheet has no more columns.</summary>
+    public const int MaxFields = 1 << 14;
+
     private const string Form = "key,input,output,start,end";
     private const string KeylessForm = "input,output,start,end";
 
@@ -45,7 +51,7 @@ internal sealed partial class HistoryCsv
         catch (CsvFormatException fault)
         {
             // The reader's options leave the size of a record as the only cause.
-            throw HistoryFile.TooLong((int)fault.LineNumber);
+            throw HistoryFile.TooLong((int)fault.LineNumber, LongestRecord);
         }
     }
 
@@ -58,7 +64,7 @@ internal sealed partial class HistoryCsv
             HasHeader = false,
             TrimWhitespace = true,
             TrackLineNumbers = true,
-            MaxRecordSize = HistoryFile.LongestLine,
+            MaxRecordSize = LongestRecord,
             OnMalformedRecord = record => malformedLine = record.LineNumber,
         };
         using var rows = CsvReader.Create(utf8, options, leaveOpen: true);
@@ -68,7 +74,7 @@ internal sealed partial class HistoryCsv
         {
             var number = (int)rows.LineNumber;
             TextFile.RequireUtf8(rows.RawRecord, number);
-            if (csv.IsComment(rows.RawRecord))
+            if (csv.IsComment(rows.RawRecord) && !csv.HasTimes(rows))
             {
                 continue;
             }
@@ -77,6 +83,11 @@ internal sealed partial class HistoryCsv
             {
                 throw new HistoryException(
                     number, "a \" is misplaced or never closed; quote the whole field, and write a \" in it as \"\"");
+            }
+
+            if (rows.FieldCount > MaxFields)
+            {
+                throw new HistoryException(number, $"{rows.FieldCount} fields; expected {Form}");
             }
 
             string[] fields = [.. Enumerable.Range(0, rows.FieldCount).Select(rows.GetString)];
@@ -106,6 +117,10 @@ internal sealed partial class HistoryCsv
             ? !HistoryFile.EndsLikeCsvRow(row)
             : !HasKeys && row.StartsWith("PerSecond "u8);
     }
+
+    /// <summary>Recognizes a row that begins like a comment, if a header has put its times in other columns.</summary>
+    private bool HasTimes(CsvReader row) => row.FieldCount >= _width && _columns[3..].All(
+        column => long.TryParse(row.GetString(column), NumberStyles.Integer, CultureInfo.InvariantCulture, out _));
 
     /// <summary>The operation of a row, without its client; null for an empty row or a header.</summary>
     private Operation? ReadRow(string[] fields, char separator, int number)
@@ -139,7 +154,26 @@ internal sealed partial class HistoryCsv
             throw new HistoryException(number, $"{fields.Length} fields; expected {expected}{_separatorHint}");
         }
 
+        RefuseUnnamedFields(fields, number);
         return ToOperation(fields, number);
+    }
+
+    /// <summary>A column without a name may number the rows. Anything else in it may be an outcome or a key.</summary>
+    private void RefuseUnnamedFields(string[] fields, int number)
+    {
+        for (var column = 0; column < _width; column++)
+        {
+            if (fields[column].Length == 0 || _columns.Contains(column))
+            {
+                continue;
+            }
+
+            if (column > _columns.Min() || !fields[column].All(char.IsAsciiDigit))
+            {
+                throw new HistoryException(number, $"column {column + 1} has no name, but holds "
+                    + $"{Operation.Quote(fields[column])}; expected {Form} and no others");
+            }
+        }
     }
 
     /// <summary>All operations of the file, with clients.</summary>
@@ -204,14 +238,23 @@ internal sealed partial class HistoryCsv
     private Operation ToOperation(string[] fields, int number)
     {
         string? input = Value(fields[_columns[1]]);
+        string? output = Value(fields[_columns[2]]);
         long start = Time(fields[_columns[3]], "start", number), end = Time(fields[_columns[4]], "end", number);
+
+        // The output of a write may report a failure, for which this format has no place.
+        if (input is not null && output is not null && output != input)
+        {
+            throw new HistoryException(number, $"a write has the output {Operation.Quote(output)}; expected none. "
+                + "To record failures or previous values, use JSON Lines");
+        }
+
         bool isKnown = end != long.MaxValue;
         var operation = new Operation
         {
             Kind = input is null ? OperationKind.Get : OperationKind.Set,
             Key = HasKeys ? fields[_columns[0]] : NoKey,
             Value = input,
-            Result = input is null && isKnown ? Value(fields[_columns[2]]) : null,
+            Result = input is null && isKnown ? output : null,
             Ok = isKnown ? true : null,
             Start = start,
             End = isKnown ? end : null,

@@ -1,0 +1,45 @@
+using System.Collections.Frozen;
+
+namespace Paxi.TestKit.Histories;
+
+/// <summary>
+/// The fields that an entry of a Jepsen history may have. A test can add any field, and an unknown one may name the
+/// register or make a write conditional, so it must not be ignored.
+/// </summary>
+internal static class EdnFields
+{
+    private static readonly string[] Understood = [":process", ":type", ":f", ":key", ":value", ":time"];
+
+    /// <summary>These say where or how an operation ran, or why it failed, but not what it did.</summary>
+    private static readonly string[] Remarks =
+    [
+        ":index", ":node", ":host", ":client", ":thread", ":latency", ":duration", ":final?", ":error", ":exception",
+        ":message", ":debug", ":trace", ":trace-id",
+    ];
+
+    private static readonly FrozenSet<string> Known = Understood.Concat(Remarks).ToFrozenSet(StringComparer.Ordinal);
+
+    /// <summary>What is wrong with the fields of an entry, in one line; null when nothing is.</summary>
+    public static string? Fault(EdnMap entry)
+    {
+        for (var index = 0; index < entry.Items.Count; index += 2)
+        {
+            var field = entry.Items[index];
+            if (field is not EdnAtom name || !Known.Contains(name.Text))
+            {
+                return $"the field {field.Excerpt()} is unknown, and may change the meaning of the operation; "
+                    + "rename it to :key if it names the register, or else remove it";
+            }
+
+            for (var earlier = 0; earlier < index; earlier += 2)
+            {
+                if (entry.Items[earlier] == field)
+                {
+                    return $"the field {name} appears twice";
+                }
+            }
+        }
+
+        return null;
+    }
+}
