@@ -69,7 +69,7 @@ public sealed class InMemoryReplica : IAsyncDisposable
                 akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
                 akka.remote.dot-netty.tcp.transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting"
                 """))
-            .WithFallback(Reference.Under("paxi", ConfigurationFactory.ParseString(settings)))
+            .WithFallback(Reference.Under("paxi", HoconParser.Parse(settings)))
             .WithFallback(Reference.Whole);
     }
 }

@@ -45,7 +45,7 @@ internal static partial class SettingsText
     }
 
     /// <summary>A space or a comment, a quoted string, or any other character.</summary>
-    [GeneratedRegex("""(?<blank>\s|(#|//)[^\n]*)|"{3}.*?"{3}|"(\\.|[^"\\])*"|.""", RegexOptions.Singleline)]
+    [GeneratedRegex("""(?<blank>\s|(#|//)[^\n]*)|"{3}.*?("{3}|\z)|"(\\.|[^"\\])*"?|.""", RegexOptions.Singleline)]
     private static partial Regex Token();
 
     [GeneratedRegex("""^(?!"?(paxi|akka)"?\s*[.={:]|include\b)["\w]""")]
@@ -54,6 +54,6 @@ internal static partial class SettingsText
     [GeneratedRegex("""^"?paxi"?\.""")]
     private static partial Regex Prefix();
 
-    [GeneratedRegex("""^"?paxi"?\s*[=:]?\s*\{(?<content>.*)\}\s*,?\s*(?=#|//|\z)""", RegexOptions.Singleline)]
+    [GeneratedRegex("""^"?paxi"?(?>\s*[=:]?\s*)\{(?<content>.*)\}(?>\s*,?\s*)(?=#|//|\z)""", RegexOptions.Singleline)]
     private static partial Regex Section();
 }

@@ -20,6 +20,9 @@ internal static class ReplicaAddresses
     /// <summary>Akka's name for its protocol over TLS.</summary>
     public const string Secure = "akka.ssl.tcp";
 
+    /// <summary>Far more than a cluster can have. Some work on the list grows with the square of its length.</summary>
+    private const int MaxListed = 1_000;
+
     private const string Form = $"{Plain}://{PaxiSettings.SystemName}@HOST:PORT";
 
     /// <summary>Reads the replicas in the order of the section <c>address</c>.</summary>
@@ -34,9 +37,15 @@ internal static class ReplicaAddresses
         foreach (var (id, text) in Section(file, "address"))
         {
             var key = $"paxi.address.\"{id}\" = {text}";
-            var address = ParseRemote(key, text, file.Locate(id.ToString()), anySystem);
+            var address = ParseRemote(key, text, () => file.Locate(id.ToString()), anySystem);
             Reserve(taken, address.Host, address.Port!.Value, key, file);
             remote.Add((id, address));
+        }
+
+        if (remote.Count > MaxListed)
+        {
+            throw new ConfigurationException(
+                $"paxi.address lists {remote.Count} replicas; the limit is {MaxListed} ({file.Locate("address")})");
         }
 
         if (remote.Count == 0)
@@ -82,7 +91,7 @@ internal static class ReplicaAddresses
                         + $"{string.Join(", ", remote.Select(replica => replica.Id))} ({file.Locate(name)})");
                 }
 
-                var uri = ParseRest(key, text, file.Locate(name));
+                var uri = ParseRest(key, text, () => file.Locate(name));
                 Reserve(taken, uri.Host, uri.Port, key, file);
                 served.Add(id, uri);
             }
@@ -154,9 +163,9 @@ internal static class ReplicaAddresses
 
     /// <summary>Parses the address of a node's actor system, from the configuration or <c>--join</c>.</summary>
     /// <param name="key">Key and value as written, for the message.</param>
-    /// <param name="where">The file and line, or null.</param>
+    /// <param name="where">Searches for the file and line, which only an error needs, or null.</param>
     /// <param name="anySystem">Whether the actor system may have another name than a node's.</param>
-    public static Address ParseRemote(string key, string text, string? where, bool anySystem = false)
+    public static Address ParseRemote(string key, string text, Func<string>? where, bool anySystem = false)
     {
         Address address;
         try
@@ -193,7 +202,7 @@ internal static class ReplicaAddresses
         return address;
     }
 
-    private static Uri ParseRest(string key, string text, string where)
+    private static Uri ParseRest(string key, string text, Func<string> where)
     {
         if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https")
             || uri.Host.Length == 0 || uri.Port is < 1 or > 65535
@@ -257,6 +266,6 @@ internal static class ReplicaAddresses
         }
     }
 
-    private static ConfigurationException Error(string key, string what, string? where) =>
-        new($"{key}: {what}{(where is null ? "" : $" ({where})")}");
+    private static ConfigurationException Error(string key, string what, Func<string>? where) =>
+        new($"{key}: {what}{(where is null ? "" : $" ({where()})")}");
 }

@@ -159,11 +159,11 @@ internal static class SettingsCheck
     }
 
     /// <param name="text">Null if the value is a section or a list.</param>
-    private static SettingFault Error(string path, string key, string? text, SettingKind kind) =>
-        new(key, $"{path} {(text is null ? "is a section or list" : $"= {OneLine(text)}")}: it must be {kind.MayBe}");
-
-    private static string OneLine(string text) =>
-        text.Length > 100 ? text[..100].ReplaceLineEndings(" ") + "…" : text.ReplaceLineEndings(" ");
+    private static SettingFault Error(string path, string key, string? text, SettingKind kind)
+    {
+        var found = text is null ? "is a section or list" : $"= {HoconValues.Excerpt(text)}";
+        return new SettingFault(key, $"{path} {found}: it must be {kind.MayBe}");
+    }
 
     /// <summary>Finds a key that was written without its section, such as <c>fz</c> for <c>grid.fz</c>.</summary>
     private static string? FindNested(HoconObject reference, string key) => reference.Items
@@ -176,7 +176,7 @@ internal static class SettingsCheck
         var hint = (NearMiss.Find(key, names) ?? nested) is { } near
             ? $"; did you mean {near}?"
             : $"; the known settings are {string.Join(", ", names)}";
-        return new SettingFault(key, $"{prefix}{OneLine(key)} is not a known setting{hint}");
+        return new SettingFault(key, $"{prefix}{HoconValues.Excerpt(key)} is not a known setting{hint}");
     }
 
     private static void Throw(HoconFile file, SettingFault? fault)

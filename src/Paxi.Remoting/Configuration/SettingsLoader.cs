@@ -71,7 +71,9 @@ internal static class SettingsLoader
 
     /// <summary>A function that reads the section <c>paxi</c> of the file again; null for a pipe.</summary>
     public static Func<Config>? SectionReader(string path, HoconFile? file) =>
-        file is { IsRegular: true } ? () => Sections(Read(path).RequireComplete(file)).Section : null;
+        file is { IsRegular: true }
+            ? () => Sections(TranslateAndCheck(HoconFile.LoadWithoutPipes(path)).RequireComplete(file)).Section
+            : null;
 
     /// <summary>Reads and validates a file, except for its replica addresses.</summary>
     public static HoconFile Read(string path)

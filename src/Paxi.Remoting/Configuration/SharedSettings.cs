@@ -112,6 +112,12 @@ internal static class SharedSettings
             return value;
         }
 
+        if (depth == HoconLimits.MaxDepth)
+        {
+            throw new ConfigurationException($"paxi.{HoconValues.Excerpt(string.Join('.', pairs[0].Path))} is nested "
+                + $"more than {HoconLimits.MaxDepth} levels deep ({source})");
+        }
+
         var section = new HoconObject();
         foreach (var group in pairs.GroupBy(pair => pair.Path[depth]))
         {

@@ -124,8 +124,8 @@ internal sealed partial class AccessSection(Config section, string source, Func<
         }
 
         var what = $"{Root}.rules-file {path}";
-        if (!File.Exists(path) || SecretFile.IsEmptyOrPipe(path)
-            || HoconFile.Load(path) is not { IsRegular: true } file)
+        if (!File.Exists(path) || TextFile.IsEmptyOrPipe(path)
+            || HoconFile.LoadWithoutPipes(path) is not { IsRegular: true } file)
         {
             throw Error($"{what} is missing, empty or a pipe; write the rules to a regular file");
         }

@@ -12,11 +12,6 @@ internal sealed record SecretFile(string[] Lines, bool IsRegular)
     /// <summary>Enough for the longest tokens in UTF-16.</summary>
     private const int MaxBytes = 4 * MaxSecrets * AccessRules.MaxTokenLength;
 
-    /// <summary>Opening a named pipe blocks. Until then, .NET cannot distinguish it from an empty file.</summary>
-    public static bool IsEmptyOrPipe(string path) =>
-        (File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true) ?? new FileInfo(path))
-            is FileInfo { Exists: true, Length: 0 };
-
     /// <param name="what">The setting or option, with which an error message starts.</param>
     /// <param name="where">The end of an error message.</param>
     /// <param name="allowsPipe">Whether the call may wait for the writer of a pipe.</param>
@@ -25,7 +20,7 @@ internal sealed record SecretFile(string[] Lines, bool IsRegular)
     {
         try
         {
-            if (!allowsPipe && IsEmptyOrPipe(path))
+            if (!allowsPipe && TextFile.IsEmptyOrPipe(path))
             {
                 throw NotReloadable();
             }

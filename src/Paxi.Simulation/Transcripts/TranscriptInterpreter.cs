@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
@@ -208,7 +207,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     /// <summary>Asks the first voter to apply <c>grid.fz</c> and <c>placement</c>, which follow as HOCON.</summary>
     private void Apply(string[] words)
     {
-        var settings = ConfigurationFactory.ParseString(GivenSettings.Lines(string.Join(' ', words.Skip(1))));
+        var settings = HoconParser.Parse(GivenSettings.Lines(string.Join(' ', words.Skip(1))));
         Cluster.AskToChange(
             Cluster.Replicas[0], PlacementSettings.Read(settings.WithFallback(Cluster.Settings)),
             ended => _answers.Add($"apply -> {ended.Error ?? $"done: {ended.Epoch.ToEpoch()}"}"));

@@ -1,12 +1,15 @@
 using System.Text.Json;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
 using CsCheck;
 using Paxi.Actors.Configuration;
 using Paxi.Tests;
 using Xunit;
+using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Node.Tests.Configuration;
 
-/// <summary>Generated HOCON, through Paxi's scanner and Akka's parser.</summary>
+/// <summary>Generated HOCON, through Paxi's scanner and parser.</summary>
 public sealed class HoconPropertyTests
 {
     private static readonly string[] Pieces =
@@ -53,6 +56,51 @@ public sealed class HoconPropertyTests
 
         Assert.InRange(refused, 200, 1_800);
     }
+
+    [Fact]
+    public void What_the_parser_accepts_means_what_it_does_in_Akka()
+    {
+        string[] keys = ["a = ", "b: ", "a.b = ", "\"b\".a = ", "a ", "b.b "];
+        string[] parts =
+        [
+            "1", " ", "x y", "\"q \"", "null", "[]", "[ ]", "[1, [2]\n3,]", "{}", "{ a = 1 }", "{ b { a = [2] } }",
+            "${text}", "${list}", "${tree}", "${tree.a}", "${none}", ",", "*", "[", "]", "{", "}", "=", "# c",
+        ];
+        var line = Gen.Select(Gen.OneOf(keys), Property.Text(parts, 1, 3), static (key, value) => $"{key}{value}\n");
+        var accepted = 0;
+        line.Array[1, 3].ForAll(3_000, lines =>
+        {
+            var text = $"text = t\nlist = [l]\ntree.a = 7\nnone = null\n{string.Concat(lines)}";
+            Config? own = null;
+            if (Record.Exception(() => own = HoconParser.Parse(text)) is { } fault)
+            {
+                Assert.IsType<FormatException>(fault);
+                return;
+            }
+
+            accepted++;
+            Assert.Equal(Show(ConfigurationFactory.ParseString(text).Root), Show(own!.Root));
+        });
+
+        Assert.InRange(accepted, 300, 2_700);
+    }
+
+    [Fact]
+    public void The_defaults_are_read_as_Akka_reads_them()
+    {
+        using var resource = new StreamReader(
+            typeof(Reference).Assembly.GetManifestResourceStream("Paxi.Remoting.reference.conf")!);
+        var text = resource.ReadToEnd();
+        Assert.Equal(Show(ConfigurationFactory.ParseString(text).Root), Show(HoconText.Parse("test", text).Root));
+    }
+
+    private static string Show(HoconValue value) => value switch
+    {
+        _ when value.IsObject() =>
+            $"{{{string.Join(',', value.GetObject().Items.Select(static item => $"{item.Key}:{Show(item.Value)}"))}}}",
+        _ when value.IsString() => JsonSerializer.Serialize(value.GetString()),
+        _ => $"[{string.Join(',', value.GetArray().Select(Show))}]",
+    };
 
     private static string Write((string Form, string Value)[] entries) => string.Concat(entries.Select(
         static (entry, key) => entry.Form.Replace("KEY", $"k{key}", StringComparison.Ordinal)

@@ -84,6 +84,9 @@ public sealed class SimulateCommandTests
     [InlineData("grid.fz = 1", "--set: fz = 1 must be from 0 to 0")]
     [InlineData("grid.fx = 1", "--set: paxi.grid.fx is not a known setting")]
     [InlineData("grid.fz = ${nothing}", "--set must be HOCON")]
+    [InlineData("grid.fz = ${grid.fn}, grid.fn = ${grid.fz}", "--set must be HOCON")]
+    [InlineData("placement = [*]", "--set must be HOCON")]
+    [InlineData("grid.fz = 1, grid.fz = ${grid.fz}0", "--set: fz = 10 must be from 0 to 0")]
     public void Wrong_settings_end_with_2_and_one_line(string settings, string message)
     {
         var (status, output, error) = Run(Small with { Algorithm = "wpaxos", Settings = settings });

@@ -5,8 +5,8 @@ namespace Paxi.Actors.Configuration;
 /// <summary>A configuration file with all that it includes.</summary>
 internal sealed class HoconFile
 {
-    private const int MaxDepth = 16;
-    private const int MaxBytes = 1 << 20;
+    private const int MaxDepth = HoconLimits.MaxIncludeDepth;
+    private const int MaxBytes = HoconLimits.MaxFileBytes;
 
     private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromMinutes(1);
@@ -14,6 +14,7 @@ internal sealed class HoconFile
     private readonly Func<string, string?> _environment;
     private readonly List<(string Path, string Text)> _texts = [];
     private int _depth;
+    private long _characters;
 
     private HoconFile(Func<string, string?> environment) => _environment = environment;
 
@@ -28,6 +29,8 @@ internal sealed class HoconFile
     /// <summary>Warnings about valid but suspicious lines. Each begins with <c>file:line</c>.</summary>
     public List<string> Warnings { get; } = [];
 
+    private bool OpensPipes { get; init; } = true;
+
     private IEnumerable<string> EmptyIncludes =>
         _texts.Skip(1).Where(static file => string.IsNullOrWhiteSpace(file.Text)).Select(static file => file.Path);
 
@@ -38,24 +41,34 @@ internal sealed class HoconFile
         return file.ParseContent(path, file.Read(path, null));
     }
 
+    /// <summary>
+    /// Loads a file, and takes a named pipe for an empty file. A running replica must use this, because each attempt to
+    /// open a pipe without a writer would block a thread forever.
+    /// </summary>
+    /// <inheritdoc cref="Load"/>
+    public static HoconFile LoadWithoutPipes(string path)
+    {
+        var file = new HoconFile(Environment.GetEnvironmentVariable) { OpensPipes = false };
+        return file.ParseContent(path, file.Read(path, null));
+    }
+
     /// <summary>Parses the text as if it were the content of the file at that path.</summary>
     /// <inheritdoc cref="Load"/>
     public static HoconFile Parse(string path, string text)
     {
         var file = new HoconFile(Environment.GetEnvironmentVariable);
-        file._texts.Add((path, text));
-        return file.ParseContent(path, HoconScanner.Expand(file, path, JsonComments.WithoutBlocks(path, text)));
+        return file.ParseContent(path, file.Expand(path, text));
     }
 
     private HoconFile ParseContent(string path, string text)
     {
         try
         {
-            Content = ConfigurationFactory.ParseString(text);
+            Content = HoconParser.Parse(text);
         }
-        catch (Exception fault) when (fault is not OutOfMemoryException)
+        catch (FormatException fault)
         {
-            // The parser throws exceptions of many types. After its first line, the message quotes the file.
+            // After its first line, a message of the tokenizer quotes the file.
             throw MayHoldSecret(text)
                 ? new ConfigurationException(
                     $"{path} is not valid HOCON: {fault.Message.Split('\n', '`')[0].TrimEnd(' ', ':', '\r')}")
@@ -95,7 +108,12 @@ internal sealed class HoconFile
             : this;
     }
 
-    public string? Variable(string name) => _environment(name);
+    public string? Variable(string name)
+    {
+        var value = _environment(name);
+        Count(value?.Length ?? 0);
+        return value;
+    }
 
     /// <summary>The expanded text of a file.</summary>
     /// <param name="includedFrom">The location of the include directive, or null.</param>
@@ -105,6 +123,12 @@ internal sealed class HoconFile
         if (++_depth > MaxDepth)
         {
             throw new ConfigurationException($"{path}: includes are nested more than {MaxDepth} levels deep{from}");
+        }
+
+        if (_texts.Count > HoconLimits.MaxIncludes)
+        {
+            throw new ConfigurationException($"{_texts[0].Path} includes files more than {HoconLimits.MaxIncludes} "
+                + $"times; merge some of them, such as {path}{from}");
         }
 
         string text;
@@ -136,10 +160,26 @@ internal sealed class HoconFile
                 $"{path} cannot be read{from}: {fault.Message.ReplaceLineEndings(" ")}", fault);
         }
 
-        _texts.Add((path, text));
-        var expanded = HoconScanner.Expand(this, path, JsonComments.WithoutBlocks(path, text));
+        var expanded = Expand(path, text);
         _depth--;
         return expanded;
+    }
+
+    private string Expand(string path, string text)
+    {
+        _texts.Add((path, text));
+        Count(text.Length);
+        return HoconScanner.Expand(this, path, JsonComments.WithoutBlocks(path, text));
+    }
+
+    private void Count(int characters)
+    {
+        _characters += characters;
+        if (_characters > HoconLimits.MaxCharacters)
+        {
+            throw new ConfigurationException($"{_texts[0].Path} has more than {HoconLimits.MaxCharacters} characters "
+                + "with its includes and environment variables; remove some of them");
+        }
     }
 
     /// <summary>Reads with limits on time and size, because the path may be a pipe or an endless device.</summary>
@@ -147,6 +187,11 @@ internal sealed class HoconFile
     /// <exception cref="TimeoutException">Nothing writes to the file, or the writer does not finish.</exception>
     private byte[]? ReadBytes(string path)
     {
+        if (!OpensPipes && TextFile.IsEmptyOrPipe(path))
+        {
+            return [];
+        }
+
         using var file = RunWithTimeout(OpenTimeout, () => File.OpenRead(path), "no process writes to it");
         IsRegular &= file.CanSeek;
         var expected = file is { CanSeek: true, Length: > 0 and < MaxBytes and var size } ? size : MaxBytes;

@@ -23,8 +23,8 @@ internal sealed partial class HoconScanner
                     $"${{?{name}}} is supported only for environment variables, whose names must be ALL_CAPS");
             }
 
-            // A reference to another key is left to Akka's parser, which treats it as text inside quotes.
-            _output.Append(_text, _index, end + 1 - _index);
+            // A reference to another key is left to the parser, which treats it as text inside quotes.
+            Append(_text.AsSpan(_index, end + 1 - _index));
             _index = end + 1;
             return;
         }
@@ -32,7 +32,7 @@ internal sealed partial class HoconScanner
         _index = end + 1;
         if (_file.Variable(name) is { } value)
         {
-            _output.Append(quoted ? Escape(value) : Bare(value));
+            Append(quoted ? Escape(value) : Bare(value));
         }
         else if (!optional)
         {
@@ -66,9 +66,8 @@ internal sealed partial class HoconScanner
     /// </summary>
     private void DropStatement()
     {
-        var before = Statement;
         var next = _text.AsSpan(_index, EndOfLine() - _index).TrimStart(" \t");
-        var isWhole = (before.Length == 0 || EndsWithSign(before))
+        var isWhole = (IsBlank || EndsWithSign)
             && (next.IsEmpty || next[0] is ',' or '}' or ']' or '#' || next.StartsWith("//"));
         if (!isWhole)
         {
@@ -76,7 +75,7 @@ internal sealed partial class HoconScanner
         }
 
         _output.Length = _statement;
-        _assignments = 0;
+        BeginStatement();
         if (!next.IsEmpty && next[0] == ',')
         {
             _index = _text.IndexOf(',', _index) + 1;

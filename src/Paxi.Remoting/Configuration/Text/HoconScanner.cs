@@ -4,11 +4,10 @@ using System.Text.RegularExpressions;
 namespace Paxi.Actors.Configuration;
 
 /// <summary>
-/// Preprocesses a file for Akka's HOCON parser, which silently ignores mistakes and supports neither <c>include</c> nor
-/// environment variables. It inlines included files, expands <c>${NAME}</c> and <c>${?NAME}</c> (for ALL_CAPS names,
-/// also in quotes), and removes a comma after <c>}</c> and braces around the entire file, at which that parser would
-/// stop. It reports, with the line, what the parser would misread: an unclosed brace or quote, a brace without a key,
-/// two values in one statement, a key without a value, and <c>+=</c>.
+/// Preprocesses a file for <see cref="HoconParser"/>, in linear time. It inlines included files, expands <c>${NAME}</c>
+/// and <c>${?NAME}</c> (for ALL_CAPS names, also in quotes), and removes comments, a comma after <c>}</c> and braces
+/// around the entire file. Only it knows the files and lines, so it reports the common mistakes: an unclosed brace or
+/// quote, a brace without a key, two values in one statement, a key without a value, and <c>+=</c>.
 /// </summary>
 internal sealed partial class HoconScanner
 {
@@ -20,12 +19,19 @@ internal sealed partial class HoconScanner
     private int _index;
     private int _line = 1;
 
+    /// <summary>The last result of <see cref="EndOfLine"/>, so that a long line is searched only once.</summary>
+    private int _endOfLine = -1;
+
     /// <summary>
     /// Where in the output the current <c>key = value</c> (or element of a list) begins, and how many <c>=</c> it has
     /// had.
     /// </summary>
     private int _statement;
     private int _assignments;
+
+    /// <summary>The last character of the current statement that is not blank, or null if it has none.</summary>
+    private char? _last;
+    private bool _hasLetter;
 
     /// <summary>Whether the whole file is enclosed in braces, as in JSON, and whether they have closed.</summary>
     private bool _hasRootBraces;
@@ -42,6 +48,10 @@ internal sealed partial class HoconScanner
     private bool AtEnd => _index >= _text.Length;
 
     private bool InList => _open.TryPeek(out var open) && open.Bracket == '[';
+
+    private bool IsBlank => _last is null;
+
+    private bool EndsWithSign => _last is '=' or ':';
 
     private string Expand()
     {
@@ -70,7 +80,7 @@ internal sealed partial class HoconScanner
                 break;
             case var _ when _isClosed && !char.IsWhiteSpace(next):
                 throw Error(_line, "there is text after the } that closes the file; move it inside");
-            case '\u201C' or '\u201D' or '\u201E' when !Statement.Any(char.IsAsciiLetter) || EndsWithSign(Statement):
+            case '\u201C' or '\u201D' or '\u201E' when !_hasLetter || EndsWithSign:
                 throw Error(_line, $"{next} is a typographic quote; write \"");
             case '"':
                 TakeText();
@@ -92,7 +102,7 @@ internal sealed partial class HoconScanner
             case ',':
                 EndStatement();
                 Copy();
-                _statement = _output.Length;
+                BeginStatement();
                 break;
             case '\n':
                 EndLine();
@@ -126,16 +136,40 @@ internal sealed partial class HoconScanner
     [GeneratedRegex("""^(?:[^=:]*\.)?"?(token|password)"?\s*[=:]""", RegexOptions.CultureInvariant)]
     private static partial Regex SecretKey();
 
-    private void Copy() => _output.Append(_text[_index++]);
+    private void Copy() => Append(_text.AsSpan(_index++, 1));
+
+    private void Append(ReadOnlySpan<char> text)
+    {
+        _output.Append(text);
+        foreach (var character in text)
+        {
+            _last = char.IsWhiteSpace(character) ? _last : character;
+            _hasLetter |= char.IsAsciiLetter(character);
+        }
+    }
+
+    private void BeginStatement()
+    {
+        _statement = _output.Length;
+        _assignments = 0;
+        _last = null;
+        _hasLetter = false;
+    }
 
     private bool Follows(string text) => string.CompareOrdinal(_text, _index, text, 0, text.Length) == 0;
 
     private int EndOfLine()
     {
-        var end = _text.IndexOf('\n', _index);
-        return end < 0 ? _text.Length : end;
+        if (_endOfLine < _index)
+        {
+            var end = _text.IndexOf('\n', _index);
+            _endOfLine = end < 0 ? _text.Length : end;
+        }
+
+        return _endOfLine;
     }
 
+    /// <summary>A copy of the current statement. Take it at most once for each statement.</summary>
     private string Statement => _output.ToString(_statement, _output.Length - _statement).Trim();
 
     private void Assign(char sign)
@@ -147,7 +181,7 @@ internal sealed partial class HoconScanner
                 $"a second {sign} in one statement; is the value of the first missing, or does a string need quotes?");
         }
 
-        if (Statement.Length == 0)
+        if (IsBlank)
         {
             throw Error(_line, $"{sign} without a key before it");
         }
@@ -155,42 +189,33 @@ internal sealed partial class HoconScanner
         Copy();
     }
 
+    /// <summary>Also skips the blank lines and comments that follow.</summary>
     private void EndLine()
     {
-        var statement = Statement;
         // A value may be on the line after its =, and a { on the line after its key.
-        if (statement.Length > 0 && !EndsWithSign(statement) && NextMark() != '{')
+        if (!EndsWithSign && NextMark() != '{')
         {
             EndStatement();
-            Copy();
-            _statement = _output.Length;
-        }
-        else
-        {
-            Copy();
         }
 
-        _line++;
+        _output.Append('\n');
+        SkipTo(NextPlace());
     }
-
-    private static bool EndsWithSign(string statement) => statement[^1] is '=' or ':';
 
     private void EndStatement()
     {
-        var statement = Statement;
-        if (statement.Length > 0 && EndsWithSign(statement))
+        if (EndsWithSign)
         {
-            throw Error(_line, $"{statement} has no value");
+            throw Error(_line, $"{Statement} has no value");
         }
 
-        if (statement.Length > 0 && _assignments == 0 && !InList)
+        if (!IsBlank && _assignments == 0 && !InList)
         {
             throw Error(
-                _line, $"{(HoconFile.MayHoldSecret(_text) ? "this" : statement)} is neither key = value nor key {{ }}");
+                _line, $"{(HoconFile.MayHoldSecret(_text) ? "this" : Statement)} is neither key = value nor key {{ }}");
         }
 
-        _assignments = 0;
-        _statement = _output.Length;
+        BeginStatement();
     }
 
     /// <summary>The next character that is neither blank nor in a comment, or 0.</summary>
@@ -222,7 +247,7 @@ internal sealed partial class HoconScanner
 
     private void Open(char bracket)
     {
-        if (Statement.Length == 0 && !InList && !FollowsValue())
+        if (IsBlank && !InList && !FollowsValue())
         {
             if (bracket != '{' || _open.Count > 0 || _output.ToString().Trim().Length > 0)
             {
@@ -237,8 +262,7 @@ internal sealed partial class HoconScanner
 
         _open.Push((bracket, _line));
         Copy();
-        _statement = _output.Length;
-        _assignments = 0;
+        BeginStatement();
     }
 
     /// <summary>
@@ -274,7 +298,7 @@ internal sealed partial class HoconScanner
         }
 
         Copy();
-        // Akka's parser rejects a comma after "key { … }" as an unknown token.
+        // Akka's tokenizer rejects a comma after "key { … }" as an unknown token.
         if (bracket == '}' && NextMark() == ',')
         {
             PassComma();
@@ -282,16 +306,16 @@ internal sealed partial class HoconScanner
         }
 
         // The bracket ends a value. A concatenation may continue the statement, which needs no check.
-        _statement = _output.Length;
-        _assignments = 0;
+        BeginStatement();
     }
 
     /// <summary>Skips past the comma that is the next significant character.</summary>
-    private void PassComma()
+    private void PassComma() => SkipTo(NextPlace() + 1);
+
+    private void SkipTo(int place)
     {
-        var comma = NextPlace();
-        _line += _text.AsSpan(_index, comma - _index).Count('\n');
-        _index = comma + 1;
+        _line += _text.AsSpan(_index, place - _index).Count('\n');
+        _index = place;
     }
 
     private void TakeText()
@@ -304,10 +328,8 @@ internal sealed partial class HoconScanner
                 throw Error(_line, "the \"\"\" on this line is never closed");
             }
 
-            var block = _text.AsSpan(_index, end + 3 - _index);
-            _output.Append(block);
-            _line += block.Count('\n');
-            _index = end + 3;
+            Append(_text.AsSpan(_index, end + 3 - _index));
+            SkipTo(end + 3);
             return;
         }
 
@@ -343,12 +365,12 @@ internal sealed partial class HoconScanner
     private bool TryInclude()
     {
         const string Word = "include";
-        if (!Follows(Word) || Statement.Length > 0)
+        if (!Follows(Word) || !IsBlank)
         {
             return false;
         }
 
-        var rest = _text.AsSpan(_index + Word.Length, EndOfLine() - _index - Word.Length).Trim();
+        var rest = _text.AsSpan(_index + Word.Length, EndOfLine() - _index - Word.Length).TrimStart();
         if (rest.StartsWith("required(") || rest.StartsWith("file(") || rest.StartsWith("url(")
             || rest.StartsWith("classpath("))
         {
@@ -376,7 +398,7 @@ internal sealed partial class HoconScanner
             PassComma();
         }
 
-        _statement = _output.Length;
+        BeginStatement();
         return true;
     }
 

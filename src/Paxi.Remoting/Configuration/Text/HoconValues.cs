@@ -15,6 +15,10 @@ internal static class HoconValues
     public static List<HoconValue>? ItemsOf(HoconValue value) =>
         value.IsObject() || value.IsString() ? null : [.. value.GetArray().Where(static item => item.Values.Count > 0)];
 
+    /// <summary>The start of a key or value, on one line, for a message.</summary>
+    public static string Excerpt(string text) =>
+        text.Length > 100 ? text[..100].ReplaceLineEndings(" ") + "…" : text.ReplaceLineEndings(" ");
+
     /// <summary>Returns the value as a quoted string on one line.</summary>
     public static string Quote(string value)
     {

@@ -36,6 +36,11 @@ internal static class TextFile
         return Decode(bytes.ToArray());
     }
 
+    /// <summary>Opening a named pipe blocks. Until then, .NET cannot distinguish it from an empty file.</summary>
+    public static bool IsEmptyOrPipe(string path) =>
+        (File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true) ?? new FileInfo(path))
+            is FileInfo { Exists: true, Length: 0 };
+
     /// <summary>Decodes a whole file, and normalizes its line breaks to LF.</summary>
     /// <exception cref="TextException">It is not valid text.</exception>
     public static string Decode(byte[] bytes)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -23,7 +22,7 @@ internal static class GivenSettings
         try
         {
             // Parse the text after another key, as it will be used, because enclosing braces are invalid there.
-            var written = ConfigurationFactory.ParseString($"thrifty = off\n{lines}").Root.GetObject();
+            var written = HoconParser.Parse($"thrifty = off\n{lines}").Root.GetObject();
             fault = SettingsCheck.FindFault(written, Reference.Section().Root.GetObject(), "");
         }
         catch (Exception problem) when (problem is not OutOfMemoryException)
@@ -50,7 +49,7 @@ internal static class GivenSettings
 
         try
         {
-            var section = Reference.Section(ConfigurationFactory.ParseString(settings));
+            var section = Reference.Section(HoconParser.Parse(settings));
             var quorums = ProtocolQuorums.Create(protocol, [.. SimulatedCluster.Ids(sizes)], section);
             ProtocolCheck.Run(protocol, quorums.Members[0], quorums, section, static () => new KeyValueStore());
             ReplicaStart.ConfiguredEpoch(protocol, quorums.Members, section).Placement?.Check(quorums.Members);

@@ -57,7 +57,7 @@ public sealed class SimulatedCluster : IDisposable
         Protocol = protocol;
         _options = options ?? new ClusterOptions();
         _systemConfig = akka?.WithFallback(s_systemConfig) ?? s_systemConfig;
-        Settings = Reference.Section(ConfigurationFactory.ParseString(_options.Settings));
+        Settings = Reference.Section(HoconParser.Parse(_options.Settings));
         var sizes = _options.ZoneSizes.IsEmpty
             ? [.. Enumerable.Repeat(_options.Nodes, _options.Zones)]
             : _options.ZoneSizes;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
@@ -29,7 +28,7 @@ internal sealed class CustomMachineRun(RunContext run, ProbeClients probes)
                 + "which is needed to check a state machine; use a protocol that does, such as paxos");
         }
 
-        var settings = Reference.Section(ConfigurationFactory.ParseString(plan.Settings));
+        var settings = Reference.Section(HoconParser.Parse(plan.Settings));
         var quorums = protocol.CreateQuorums([.. SimulatedCluster.Ids(zoneSizes)], settings);
         ProtocolCheck.Run(protocol, quorums.Members[0], quorums, settings, make);
         var machine = make();

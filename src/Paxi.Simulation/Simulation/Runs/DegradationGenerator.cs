@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Akka.Configuration;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Simulation;
@@ -61,7 +61,7 @@ internal sealed class DegradationGenerator(SeededRandom random, RunOptions optio
     /// </summary>
     private bool IsEligible(FaultPlan plan)
     {
-        var settings = ConfigurationFactory.ParseString(plan.Settings + GivenSettings.Lines(options.Settings));
+        var settings = HoconParser.Parse(plan.Settings + GivenSettings.Lines(options.Settings));
         return plan.Lasting is null
             && !plan.Events.Any(static fault => fault is MembersEvent or LostDiskEvent or DiskCopyEvent)
             && !settings.GetBoolean("ephemeral-leader") && !settings.HasPath("sessions.max");

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 
@@ -26,7 +25,7 @@ internal sealed class KeyFeatureGenerator(SeededRandom random, RunOptions option
         }
 
         var settings = Reference.Section(
-            ConfigurationFactory.ParseString(plan.Settings + GivenSettings.Lines(options.Settings)));
+            HoconParser.Parse(plan.Settings + GivenSettings.Lines(options.Settings)));
 
         // A quota that the user has chosen for the ordinary keys may have no room for more.
         var isSuitable = options.Workload == WorkloadKind.Keys && plan is { Focus: RunFocus.None, Degradation: null }

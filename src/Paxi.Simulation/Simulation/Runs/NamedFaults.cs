@@ -1,5 +1,5 @@
-using Akka.Configuration;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Simulation;
@@ -69,7 +69,7 @@ internal static class NamedFaults
                 $"can be combined with {risk} only in a cluster of at least {enough} replicas",
             FaultPlan.Degraded when options.StateMachine is not null =>
                 $"needs the key-value store, but a {nameof(options.StateMachine)} is set",
-            FaultPlan.Placements when ConfigurationFactory.ParseString(options.Settings).GetBoolean("grid.rows") =>
+            FaultPlan.Placements when HoconParser.Parse(options.Settings).GetBoolean("grid.rows") =>
                 "cannot be combined with the setting grid.rows",
             _ => null,
         };

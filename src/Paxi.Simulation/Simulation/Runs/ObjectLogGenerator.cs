@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Configuration;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Simulation;
@@ -18,7 +19,7 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
 {
     private const int MaxRestarts = 45;
 
-    private readonly Config _given = ConfigurationFactory.ParseString(options.Settings);
+    private readonly Config _given = HoconParser.Parse(options.Settings);
 
     /// <summary>Whether each object has its own log and owner in this protocol.</summary>
     public static bool IsFor(ProtocolPromises promises) =>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
@@ -22,7 +21,7 @@ internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int
 
     public FaultPlan Extend(FaultPlan plan, IProtocol protocol, RunOptions options)
     {
-        var given = ConfigurationFactory.ParseString(options.Settings);
+        var given = HoconParser.Parse(options.Settings);
         var isRequested = options.Faults.Families.Contains(FaultPlan.Placements);
         var isConfigured = given.HasPath("grid") || given.HasPath("placement");
         var isEligible = options is { Faults.IsSwarm: true, StateMachine: null } && protocol.ChangesMembers;
@@ -64,7 +63,7 @@ internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int
         // A run that stresses leases needs steals, which homes prevent.
         var isEligible = options.Faults.IsSwarm && !plan.StressesLeases
             && protocol.Promises is { PlacementRules: true, OwnerLeases: true };
-        var isConfigured = ConfigurationFactory.ParseString(options.Settings).HasPath("steal");
+        var isConfigured = HoconParser.Parse(options.Settings).HasPath("steal");
         if (!isEligible || isConfigured || random.Next(OneIn) != 0)
         {
             return plan;

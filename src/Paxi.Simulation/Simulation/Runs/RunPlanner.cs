@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 
@@ -10,9 +9,9 @@ internal static class RunPlanner
 {
     private const string ReclaimBytes = "store.reclaim-bytes", RetireBytes = "sessions.retire-bytes";
 
-    public static bool Sweeps(FaultPlan plan) => ConfigurationFactory.ParseString(plan.Settings).HasPath(ReclaimBytes);
+    public static bool Sweeps(FaultPlan plan) => HoconParser.Parse(plan.Settings).HasPath(ReclaimBytes);
 
-    public static bool Retires(FaultPlan plan) => ConfigurationFactory.ParseString(plan.Settings).HasPath(RetireBytes);
+    public static bool Retires(FaultPlan plan) => HoconParser.Parse(plan.Settings).HasPath(RetireBytes);
 
     /// <exception cref="ArgumentException">The protocol does not support the workload.</exception>
     public static void CheckWorkload(IProtocol protocol, RunOptions options)
@@ -72,7 +71,7 @@ internal static class RunPlanner
         settings += options.Faults.IsSwarm && HasRevisions(protocol, options)
             ? StoreMix.SampleSettings(random.Fork("store"))
             : "";
-        var section = Reference.Section(ConfigurationFactory.ParseString(settings + given));
+        var section = Reference.Section(HoconParser.Parse(settings + given));
         var (drift, timeout) = (section.GetLong("lease.max-drift"), section.GetTimeSpan("election-timeout"));
         var degradations = new DegradationGenerator(random.Fork("degradations"), options, protocol.Promises);
         var leases = new LeaseFaultGenerator(random.Fork("leases"), options, protocol.Promises);
