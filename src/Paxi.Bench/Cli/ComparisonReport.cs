@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Paxi.Bench.Measurement;
+using Paxi.Bench.Reports;
 using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Cli;
@@ -39,9 +40,9 @@ internal sealed class ComparisonReport(IReadOnlyList<Candidate> candidates, stri
             for (var index = 0; index < candidates.Count; index++)
             {
                 var report = round.Runs[index].Report;
-                var name = candidates[index].Name.Replace("\"", "\"\"", StringComparison.Ordinal);
+                var name = CsvText.Cell(candidates[index].Name);
                 var isBottleneck = Bottleneck.Find(report) is null ? "false" : "true";
-                text.Append(culture, $"{round.Turn},\"{name}\",{report.OperationsPerSecond:0.0},")
+                text.Append(culture, $"{round.Turn},{name},{report.OperationsPerSecond:0.0},")
                     .Append(culture, $"{Ratio(round, index):0.####},{report.Latency.P50:0.####},")
                     .Append(culture, $"{report.Latency.P99:0.####},{report.Errors},{report.Unknown},{isBottleneck},")
                     .Append(culture, $"{report.BusiestReplicaMicroseconds:0.###},{report.Missed},")

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using Akka.Configuration;
+using Paxi.Actors.Configuration;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Model;
 using Paxi.Bench.Reports;
@@ -67,8 +67,8 @@ internal static class SweepCommand
     };
 
     private static bool WritesInOneZone(LocalSpec basis) => basis.Zones == 1
-        || ConfigurationFactory.ParseString(SettingsText.WithoutPrefix(basis.Access.Settings ?? ""))
-            .GetString("grid.fz") == "0";
+        || HoconText.Parse("--set", SettingsText.WithPrefix(basis.Access.Settings ?? ""))
+            .GetString("paxi.grid.fz") == "0";
 
     /// <summary>Formats one CSV row for each point measured so far.</summary>
     internal static string Csv(string axis, IReadOnlyList<Round> rounds)

@@ -136,6 +136,11 @@ internal sealed class WanOptions
             RequireKnownSettings($"{WanSettings.Defaults}\n{settings.Configuration}");
             return settings;
         }
+        catch (FormatException fault)
+        {
+            throw new UsageException(
+                $"--set must be HOCON, such as 'grid.fz = 1': {fault.Message.ReplaceLineEndings(" ")}");
+        }
         catch (Exception fault) when (fault is ArgumentException
             || (fault is UsageException or ConfigurationException && candidate.Options is not null))
         {
@@ -145,8 +150,8 @@ internal sealed class WanOptions
     }
 
     /// <summary>The simulator ignores a misspelled setting, which would make the label of the run untrue.</summary>
-    private static void RequireKnownSettings(string configuration) => SettingsCheck.CheckSection(HoconFile.Of(
-        "--set", Akka.Configuration.ConfigurationFactory.ParseString($"paxi {{\n{configuration}\n}}")));
+    private static void RequireKnownSettings(string configuration) =>
+        SettingsCheck.CheckSection(HoconFile.Of("--set", Reference.Under("paxi", HoconParser.Parse(configuration))));
 
     private Option? ReplacedBy(string? axis) => axis switch
     {
@@ -203,13 +208,9 @@ internal sealed class WanOptions
 
     private RegionMatrix Matrix(Given given)
     {
-        var matrix = RegionMatrix.Find(given.Of(_matrix) ?? RegionMatrix.Composite.Name);
-        if (given.Of(_regions) is { } names)
-        {
-            matrix = matrix.Take(
-                names.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries));
-        }
-
+        var selected = given.Of(_regions)
+            ?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var matrix = RegionMatrix.Find(given.Of(_matrix) ?? RegionMatrix.Composite.Name, selected);
         return (int?)given.Over("zones") is not { } zones ? matrix
             : zones <= matrix.Regions.Count ? matrix.Take([.. matrix.Regions.Take(zones)])
             : throw new UsageException(

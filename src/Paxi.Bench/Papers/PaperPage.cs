@@ -69,12 +69,14 @@ internal static class PaperPage
         {
             foreach (var row in result.Rows)
             {
-                text.Append(CultureInfo.InvariantCulture, $"{result.Section.Name},{Quoted(row.Source)},{Quoted(row.What)},{row.Unit},{row.Relation},");
+                text.AppendJoin(',', result.Section.Name, CsvText.Cell(row.Source), CsvText.Cell(row.What));
+                text.Append(CultureInfo.InvariantCulture, $",{row.Unit},{row.Relation},");
                 text.Append(CultureInfo.InvariantCulture, $"{row.Expected:0.####},{row.Measured:0.####},");
                 text.Append(CultureInfo.InvariantCulture, $"{row.Difference:0.####},{row.Tolerance:0.####},");
                 text.Append(row.IsWithin ? "true," : "false,");
                 text.AppendJoin(',', PaperSummary.Name(row.Kind), PaperSummary.Name(row.Verdict));
-                text.Append(',').Append(row.KnownDifference is { } known ? Quoted(known.Reason) : "").Append('\n');
+                text.Append(',').Append(row.KnownDifference is { } known ? CsvText.Cell(known.Reason) : "");
+                text.Append('\n');
             }
         }
 
@@ -91,7 +93,9 @@ internal static class PaperPage
             {
                 foreach (var (x, y) in curve.Points)
                 {
-                    text.Append(CultureInfo.InvariantCulture, $"{result.Section.Name},{Quoted(curve.Chart.Title)},{Quoted(curve.Series)},{(curve.IsExpected ? "true" : "false")},{x:0.####},");
+                    text.AppendJoin(
+                        ',', result.Section.Name, CsvText.Cell(curve.Chart.Title), CsvText.Cell(curve.Series));
+                    text.Append(CultureInfo.InvariantCulture, $",{(curve.IsExpected ? "true" : "false")},{x:0.####},");
                     text.Append(CultureInfo.InvariantCulture, $"{(double.IsFinite(y) ? y.ToString("0.####", CultureInfo.InvariantCulture) : "")}\n");
                 }
             }
@@ -117,6 +121,4 @@ internal static class PaperPage
     public static string Number(double value) => value.ToString(Format(value), CultureInfo.InvariantCulture);
 
     private static string Format(double value) => Math.Abs(value) >= 1000 ? "#,0" : Math.Abs(value) >= 100 ? "0.0" : "0.00";
-
-    private static string Quoted(string text) => $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 }

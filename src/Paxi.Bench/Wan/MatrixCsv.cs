@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using CsvHelper;
 
 namespace Paxi.Bench.Wan;
 
@@ -8,65 +7,75 @@ namespace Paxi.Bench.Wan;
 /// Reads round-trip times from CSV. The first row and the first column name the regions, each in any order, and the
 /// cell that they share is ignored. So is a column of remarks, which has no numbers and no row with its name.
 /// </summary>
-internal static partial class MatrixCsv
+internal sealed partial class MatrixCsv
 {
     private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
 
-    private static readonly CsvReaderOptions Options = new()
+    private readonly string _name;
+    private readonly string _text;
+
+    /// <summary>Null for all regions. The rows and columns of other regions are not checked.</summary>
+    private readonly IReadOnlyList<string>? _selected;
+    private readonly MatrixRows _rows;
+
+    private MatrixCsv(string name, string text, IReadOnlyList<string>? selected)
     {
-        HasHeader = false,
-        CommentPrefix = '#',
-        TrimWhitespace = true,
-        TrackLineNumbers = true,
-        MalformedData = CsvMalformedDataHandling.Throw,
-    };
+        (_name, _text, _selected) = (name, text, selected);
+        _rows = MatrixRows.Read(name, text, IsSelected);
+    }
 
     /// <param name="name">The file's name, for error messages.</param>
+    /// <param name="selected">The regions to read, or null for all.</param>
     /// <exception cref="ArgumentException">The text is not such a table. The message is one line.</exception>
-    public static (string[] Regions, double[,] Milliseconds) Read(string name, string text)
+    public static (string[] Regions, double[,] Milliseconds) Read(
+        string name, string text, IReadOnlyList<string>? selected) => new MatrixCsv(name, text, selected).Read();
+
+    private bool IsSelected(string region) => _selected?.Contains(region, Names) ?? true;
+
+    private (string[] Regions, double[,] Milliseconds) Read()
     {
-        var (rows, separator) = Rows(name, text);
-        if (rows is not [var header, .. var body])
+        var header = _rows.Header ?? throw WrongLayout("the file is empty; its first line must name the regions");
+        var body = _rows.Body;
+        if (_rows.Count == 0)
         {
-            throw Wrong(name, "the file is empty; its first line must name the regions");
+            throw WrongLayout("it has only one line; add a line with the round trips of each region");
         }
 
         // A spreadsheet saves the empty columns around a table too.
-        var columns = rows.SelectMany(static row => row.FilledColumns).Distinct().Order().ToArray();
+        var columns = body.Prepend(header).SelectMany(static row => row.FilledColumns).Distinct().Order().ToArray();
         var nameColumn = columns[0];
-        var regionColumns = Array.FindAll(columns[1..], column =>
-            body.Exists(row => IsNumber(row[column]) || Names.Equals(row[nameColumn], header[column])));
-        if (regionColumns.Length > RegionMatrix.MaxRegions)
+        if (_selected?.Except(body.Select(row => row[nameColumn]), Names).FirstOrDefault() is { } unknown)
         {
-            throw Wrong(name, $"it has {regionColumns.Length} regions; the limit is {RegionMatrix.MaxRegions}");
+            throw WrongLayout($"no line is for the region {unknown}; the lines are for "
+                + RegionMatrix.ListOf(_rows.FirstNames));
         }
 
-        if (body is [])
-        {
-            throw Wrong(name, "it has only one line; add a line with the round trips of each region");
-        }
-
+        // Numbers in a column without a name may have been shifted there from the column of a selected region.
+        var regionColumns = columns.Skip(1).Where(column => header[column] == "" || IsSelected(header[column]))
+            .Where(column => body.Exists(row => IsNumber(row[column]) || Names.Equals(row[nameColumn], header[column])))
+            .ToArray();
         var headings = Array.ConvertAll(regionColumns, column => header[column]);
         if (headings is [] || headings.Contains(""))
         {
-            throw Wrong($"{name}: line {header.Line}", "it must name the region of each column after the first, as "
-                + "in ,A,B; delete any title above it, and write decimals with a point");
+            throw WrongLayout($"line {header.Line}: it must name the region of each column after the first, as in "
+                + ",A,B; delete any title above it, and write decimals with a point");
         }
 
-        var lines = LinesOf(name, headings, body, nameColumn);
+        RegionMatrix.RequireCount(_name, Math.Max(headings.Length, _selected is null ? _rows.Count : 0));
+        var lines = LinesOf(headings, nameColumn);
         var regions = Array.ConvertAll(headings, heading => lines[heading][nameColumn]);
         var matrix = new double[regions.Length, regions.Length];
         for (var from = 0; from < regions.Length; from++)
         {
             var row = lines[regions[from]];
-            var where = $"{name}: line {row.Line}";
+            var where = $"{_name}: line {row.Line}";
             for (var to = 0; to < regions.Length; to++)
             {
                 matrix[from, to] = row[regionColumns[to]] switch
                 {
                     "" or "-" when from == to => 0,
                     "" => throw Wrong(where, $"the round trip from {regions[from]} to {regions[to]} is empty"),
-                    var cell => Number(where, cell, separator),
+                    var cell => Number(where, cell, _rows.Separator),
                 };
             }
         }
@@ -75,27 +84,44 @@ internal static partial class MatrixCsv
     }
 
     /// <summary>Maps each region to the one row that has its name.</summary>
-    private static Dictionary<string, Row> LinesOf(string name, string[] regions, List<Row> body, int nameColumn)
+    private Dictionary<string, MatrixRow> LinesOf(string[] regions, int nameColumn)
     {
-        var lines = new Dictionary<string, Row>(Names);
-        foreach (var row in body)
+        var lines = new Dictionary<string, MatrixRow>(Names);
+        foreach (var row in _rows.Body)
         {
             var region = row[nameColumn];
             if (!regions.Contains(region, Names))
             {
-                throw Wrong(name, $"line {row.Line} is for '{region}', which the first line does not name; "
+                throw WrongLayout($"line {row.Line} is for '{region}', which the first line does not name; "
                     + $"its regions are {string.Join(", ", regions)}{AccentHint([region, .. regions])}");
             }
 
             if (!lines.TryAdd(region, row))
             {
-                throw Wrong(name, $"line {row.Line} is a second line for '{region}'");
+                throw Wrong(_name, $"line {row.Line} is a second line for '{region}'");
             }
         }
 
         return regions.Except(lines.Keys, Names).FirstOrDefault() is { } missing
-            ? throw Wrong(name, $"no line is for the column '{missing}'; add that line, or delete the column")
+            ? throw WrongLayout($"no line is for the column '{missing}'; add that line, or delete the column")
             : lines;
+    }
+
+    /// <summary>A line of the table may be missing because it begins with <c>#</c>.</summary>
+    private ArgumentException WrongLayout(string what)
+    {
+        var number = 0;
+        foreach (var line in _text.AsSpan().EnumerateLines())
+        {
+            number++;
+            if (line.StartsWith('#') && line.Contains(_rows.Separator))
+            {
+                return Wrong(_name, $"{what}. Line {number} was skipped as a comment; "
+                    + "if it belongs to the table, remove its #");
+            }
+        }
+
+        return Wrong(_name, what);
     }
 
     private static bool IsNumber(string field) =>
@@ -110,27 +136,6 @@ internal static partial class MatrixCsv
 
     private static bool IsAccent(char letter) => char.GetUnicodeCategory(letter) == UnicodeCategory.NonSpacingMark;
 
-    /// <returns>The rows that are not empty, and the separator that CsvHelper has detected.</returns>
-    private static (List<Row> Rows, char Separator) Rows(string name, string text)
-    {
-        using var csv = CsvReader.FromText(text, Options);
-        var rows = new List<Row>();
-        try
-        {
-            while (csv.Read())
-            {
-                rows.Add(new Row(csv.LineNumber, [.. Enumerable.Range(0, csv.FieldCount).Select(csv.GetString)]));
-            }
-        }
-        catch (CsvFormatException fault)
-        {
-            throw Wrong($"{name}: line {fault.LineNumber}",
-                "a \" is misplaced or never closed; quote the whole field, and write a \" within it as \"\"");
-        }
-
-        return (rows.FindAll(static row => row.FilledColumns.Any()), csv.Separator);
-    }
-
     /// <summary>Parses a number. Spreadsheets use semicolons as separators where decimals have a comma.</summary>
     private static double Number(string where, string text, char separator) =>
         Thousands().IsMatch(text) && text.Contains(separator == ';' ? '.' : ',', StringComparison.Ordinal)
@@ -140,11 +145,4 @@ internal static partial class MatrixCsv
 
     [GeneratedRegex(@"^[1-9][.,]\d{3}$")]
     private static partial Regex Thousands();
-
-    private sealed record Row(long Line, string[] Fields)
-    {
-        public IEnumerable<int> FilledColumns => Enumerable.Range(0, Fields.Length).Where(at => Fields[at] != "");
-
-        public string this[int column] => column < Fields.Length ? Fields[column] : "";
-    }
 }

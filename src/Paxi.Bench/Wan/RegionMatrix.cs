@@ -65,8 +65,7 @@ internal sealed class RegionMatrix
             }
         }
 
-        throw new ArgumentException(
-            $"region {region} is not in the matrix {Name}; its regions are {string.Join(", ", Regions)}");
+        throw Unknown(region, Name, Regions);
     }
 
     /// <summary>Returns a matrix of only these regions, in this order.</summary>
@@ -98,8 +97,22 @@ internal sealed class RegionMatrix
     /// region; columns of remarks and <c>#</c> lines are ignored. HOCON (<c>.hocon</c>, <c>.conf</c>, <c>.json</c>) has
     /// <c>regions = [A, B]</c> and <c>rtt { A { B = 60 } }</c>, with each pair in one or both directions.
     /// </summary>
+    /// <param name="selected">
+    /// The regions to use, in this order, or null for all. The limits and checks apply only to these.
+    /// </param>
     /// <exception cref="ArgumentException">There is no such matrix, or the file is invalid.</exception>
-    public static RegionMatrix Find(string name)
+    public static RegionMatrix Find(string name, IReadOnlyList<string>? selected = null)
+    {
+        if (selected is { Count: 0 or > MaxRegions })
+        {
+            throw new ArgumentException($"--regions names {selected.Count} regions; expected 1 to {MaxRegions}");
+        }
+
+        var matrix = Load(name, selected);
+        return selected is null ? matrix : matrix.Take(selected);
+    }
+
+    private static RegionMatrix Load(string name, IReadOnlyList<string>? selected)
     {
         foreach (var matrix in new[] { Composite, Ppm })
         {
@@ -118,7 +131,9 @@ internal sealed class RegionMatrix
         try
         {
             var text = TextFile.Read(name);
-            return Path.GetExtension(name).ToUpperInvariant() is ".HOCON" or ".CONF" or ".JSON" ? FromHocon(name, text) : FromCsv(name, text);
+            return Path.GetExtension(name).ToUpperInvariant() is ".HOCON" or ".CONF" or ".JSON"
+                ? FromHocon(name, text, selected)
+                : FromCsv(name, text, selected);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or TextException)
         {
@@ -127,14 +142,14 @@ internal sealed class RegionMatrix
     }
 
     /// <summary>See <see cref="Find"/>.</summary>
-    public static RegionMatrix FromCsv(string name, string text)
+    public static RegionMatrix FromCsv(string name, string text, IReadOnlyList<string>? selected = null)
     {
-        var (regions, milliseconds) = MatrixCsv.Read(name, text);
+        var (regions, milliseconds) = MatrixCsv.Read(name, text, selected);
         return new RegionMatrix(name, regions, milliseconds);
     }
 
     /// <summary>See <see cref="Find"/>.</summary>
-    public static RegionMatrix FromHocon(string name, string text)
+    public static RegionMatrix FromHocon(string name, string text, IReadOnlyList<string>? selected = null)
     {
         Config config;
         try
@@ -146,8 +161,20 @@ internal sealed class RegionMatrix
             throw new ArgumentException(fault.Message, fault);
         }
 
-        string[] regions = [.. config.GetStringList("regions", [])];
-        var trips = RoundTrips(name, config, regions);
+        string[] listed = [.. config.GetStringList("regions", [])];
+        if (Array.Exists(listed, string.IsNullOrEmpty))
+        {
+            throw new ArgumentException($"{name}: regions must be a list of names, such as [A, B]");
+        }
+
+        if (selected?.Except(listed).FirstOrDefault() is { } unknown)
+        {
+            throw Unknown(unknown, name, listed);
+        }
+
+        var regions = Array.FindAll(listed, region => selected?.Contains(region) ?? true);
+        RequireCount(name, regions.Length);
+        var trips = RoundTrips(name, config, regions, hasOthers: regions.Length < listed.Length);
         var matrix = new double[regions.Length, regions.Length];
         for (var from = 0; from < regions.Length; from++)
         {
@@ -169,8 +196,26 @@ internal sealed class RegionMatrix
             ? value
             : throw new ArgumentException($"{name}: '{text}' is not a round-trip time in ms");
 
-    /// <summary>All values below <c>rtt</c>, by their paths. Each must be between two of the regions.</summary>
-    private static Dictionary<string, double> RoundTrips(string name, Config config, string[] regions)
+    /// <summary>Call this before any work that grows with the square of the count.</summary>
+    internal static void RequireCount(string name, int regions)
+    {
+        if (regions > MaxRegions)
+        {
+            throw new ArgumentException(
+                $"{name}: it has {regions} regions; the limit is {MaxRegions}, so select some with --regions A,B,C");
+        }
+    }
+
+    /// <summary>The first names, for a message.</summary>
+    internal static string ListOf(IReadOnlyList<string> regions) =>
+        string.Join(", ", regions.Take(MaxRegions)) + (regions.Count > MaxRegions ? ", …" : "");
+
+    private static ArgumentException Unknown(string region, string name, IReadOnlyList<string> regions) =>
+        new($"region {region} is not in the matrix {name}; its regions are {ListOf(regions)}");
+
+    /// <summary>The values below <c>rtt</c> that are between two of the regions, by their paths.</summary>
+    /// <param name="hasOthers">Whether the file has further regions. If not, any other value is an error.</param>
+    private static Dictionary<string, double> RoundTrips(string name, Config config, string[] regions, bool hasOthers)
     {
         var pairs = regions.SelectMany(from => regions.Select(to => $"{from}.{to}")).ToHashSet(StringComparer.Ordinal);
         var trips = new Dictionary<string, double>(StringComparer.Ordinal);
@@ -194,7 +239,7 @@ internal sealed class RegionMatrix
             {
                 trips[pair] = Number($"{name}: {path}", value.GetString() ?? "");
             }
-            else
+            else if (!hasOthers)
             {
                 throw new ArgumentException(
                     $"{name}: {path} does not name two of the regions, which are {string.Join(", ", regions)}");

@@ -52,8 +52,6 @@ internal sealed class WanComparison(string commonOptions, SweepAxis? axis, IRead
         RunFolder.Draw(() => WritePage(folder.Path));
     }
 
-    private static string Quoted(string text) => $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
-
     private static string Count(long count) => count.ToString("N0", CultureInfo.InvariantCulture);
 
     private string ToCsv() =>
@@ -63,7 +61,8 @@ internal sealed class WanComparison(string commonOptions, SweepAxis? axis, IRead
             let times = row.Latencies?.Summary
             select string.Create(
                 CultureInfo.InvariantCulture,
-                $"{Quoted(point.Candidate)},{point.Value},{Quoted(row.Region)},{WanLatencies.NameOf(row.Operation)},"
+                $"{CsvText.Cell(point.Candidate)},{point.Value},{CsvText.Cell(row.Region)},"
+                + $"{WanLatencies.NameOf(row.Operation)},"
                 + $"{row.Latencies?.Count ?? 0},{times?.Mean:0.###},{times?.P50:0.###},{times?.P95:0.###},"
                 + $"{times?.P99:0.###}\n"));
 

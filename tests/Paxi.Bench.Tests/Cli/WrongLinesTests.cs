@@ -33,6 +33,7 @@ public sealed class WrongLinesTests
     [InlineData("chaos --faults 1s~kill~leader --algorithm abd", "abd has no single leader; name a replica")]
     [InlineData("compare paxos raft:--rate~5 --over clients=1,2", "needs a closed loop")]
     [InlineData("chaos --script nowhere", "--script nowhere cannot be read")]
+    [InlineData("wan --set grid.fz=${grid.fz}", "--set must be HOCON")]
     [InlineData("echo --set x{", "--set")]
     [InlineData("embedded --set paxi.batch.pipeline=abc", "(--set)")]
     [InlineData("embedded --system dotnext --W 0.5", "use --W 1")]

@@ -62,6 +62,8 @@ public class RegionMatrixTests
         ";A;B\nA;0;1.234\nB;1.234;0", "line 2: '1.234' is ambiguous: it may have a decimal or a thousands separator")]
     [InlineData("Round trips\n,A,B\nA,0,1\nB,1,0", "delete any title above it")]
     [InlineData(",é,B\ne\u0301,0,1\nB,1,0", "has a combining accent")]
+    [InlineData("# region,A,B\nA,0,10\nB,10,0", "Line 1 was skipped as a comment")]
+    [InlineData(",A,#B\nA,0,10\n#B,10,0", "Line 3 was skipped as a comment")]
     public void BadCsvIsOneLine(string text, string expected)
     {
         var fault = Assert.Throws<ArgumentException>(() => RegionMatrix.FromCsv("x.csv", text));
@@ -116,6 +118,39 @@ public class RegionMatrixTests
         var text = $"regions = [A, B]\nrtt {{ {trips} }}";
         var fault = Assert.Throws<ArgumentException>(() => RegionMatrix.FromHocon("x.hocon", text));
         Assert.Contains(expected, fault.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void OnlyTheSelectedRegionsAreLimitedAndChecked()
+    {
+        // Only the round trip between r2 and r7 is valid, and r0 has two lines.
+        string[] names = [.. Enumerable.Range(0, 3_000).Select(static number => $"r{number}")];
+        var csv = $",{string.Join(',', names)}\nr0,x\nr2,,,,,,,,10\nr7,,,10\n"
+            + string.Join('\n', names.Except(["r2", "r7"]));
+        var hocon = $"regions = [{string.Join(',', names)}]\nrtt {{ r2.r7 = 10, r0.r2 = x }}";
+        Func<string[]?, RegionMatrix>[] readers =
+        [
+            selected => RegionMatrix.FromCsv("x.csv", csv, selected),
+            selected => RegionMatrix.FromHocon("x.hocon", hocon, selected),
+        ];
+        Assert.All(readers, static read =>
+        {
+            var matrix = read(["r7", "r2"]);
+            Assert.Equal(("r2 r7", 10), (string.Join(' ', matrix.Regions), matrix[0, 1]));
+            Assert.Contains("the limit is 16, so select some with --regions", Refusal(null), StringComparison.Ordinal);
+            Assert.Contains("r0", Refusal(["r0", "r2"]), StringComparison.Ordinal);
+            Assert.Contains("region s1", Refusal(["r2", "s1"]), StringComparison.Ordinal);
+
+            string Refusal(string[]? selected) => Assert.Throws<ArgumentException>(() => read(selected)).Message;
+        });
+    }
+
+    [Fact]
+    public void ARowHasASizeLimit()
+    {
+        var text = $",A,B\nA,0,10{new string(',', 4 * MatrixRows.MaxRowBytes)}\nB,10,0";
+        var fault = Assert.Throws<ArgumentException>(() => RegionMatrix.FromCsv("x.csv", text));
+        Assert.Contains("more than 262144 bytes", fault.Message, StringComparison.Ordinal);
     }
 
     [Fact]
