@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
@@ -38,6 +39,27 @@ internal readonly record struct HashPoint(bool IsObject, string Name, long Numbe
         _ => $"{Subject} after {Number} instances",
     };
 }
+
+/// <summary>Gateway → <see cref="MachineActor"/>: ask the voters for heartbeats, and report each one.</summary>
+internal sealed record RollCall : INoSerializationVerificationNeeded
+{
+    public static readonly RollCall Instance = new();
+
+    /// <summary>How long the heartbeats are reported.</summary>
+    public static readonly TimeSpan Duration = TimeSpan.FromSeconds(3);
+}
+
+/// <summary><see cref="MachineActor"/> → gateway: a heartbeat has arrived during a <see cref="RollCall"/>.</summary>
+internal sealed record RollCallAnswered : INoSerializationVerificationNeeded
+{
+    public static readonly RollCallAnswered Instance = new();
+}
+
+/// <summary><see cref="MachineActor"/> → learner: these voters are a majority, and have another state.</summary>
+internal sealed record Outvoted(ReplicaId[] Voters) : INoSerializationVerificationNeeded;
+
+/// <summary>Learner → replica: copying the majority's state has not helped, so the replica must stop.</summary>
+internal sealed record RepeatedDivergence(string Reason) : INoSerializationVerificationNeeded;
 
 /// <summary>The hash of a replica's state at one position.</summary>
 internal readonly record struct StateHash(HashPoint Point, ulong Hash);

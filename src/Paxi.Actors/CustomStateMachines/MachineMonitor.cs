@@ -16,6 +16,11 @@ namespace Paxi.Actors.CustomStateMachines;
 internal sealed class MachineMonitor(
     IStateMachine inspector, TimeSpan compareInterval, ulong start, Func<TimeSpan> clock)
 {
+    /// <summary>Why the hashes of two replicas can differ.</summary>
+    public const string PossibleCauses =
+        "The state machine is not deterministic, was changed without a new version, "
+        + "or serializes equal states differently.";
+
     /// <summary>A peer counts as absent after twice the longest heartbeat interval.</summary>
     private static readonly TimeSpan PresenceTimeout = TimeSpan.FromSeconds(2);
 
@@ -24,7 +29,8 @@ internal sealed class MachineMonitor(
     private readonly TimeSpan _createdAt = clock();
     private readonly Lock _inUseLock = new();
     private int _withdrawals;
-    private volatile string? _objection;
+    private volatile string? _dispute;
+    private volatile bool _isOutvoted;
 
     public int Version { get; } = Math.Max(1, (inspector as IVersionedStateMachine)?.Version ?? 1);
 
@@ -43,9 +49,9 @@ internal sealed class MachineMonitor(
     /// <summary>The identifier of this start that is sent in a <see cref="MachineHeartbeat"/>.</summary>
     public ulong Start => ComparesRefusals
         ? ((ulong)MachineHeartbeat.ReportsMark << 32) | unchecked((uint)start + (uint)Volatile.Read(ref _withdrawals))
-        : start;
+        : unchecked(start + (uint)Volatile.Read(ref _withdrawals));
 
-    /// <summary>The repair state of each log whose refusals are compared, by name.</summary>
+    /// <summary>The repair state of each log whose state can be replaced, by name.</summary>
     public ConcurrentDictionary<string, Repairs> Repairs { get; } = new(StringComparer.Ordinal);
 
     public TimeSpan Now => clock();
@@ -55,11 +61,10 @@ internal sealed class MachineMonitor(
     public HashHistory Hashes { get; } = new();
 
     /// <summary>Why the replica serves no clients, because its state may be wrong; otherwise null.</summary>
-    public string? Objection
-    {
-        get => _objection;
-        set => _objection = value;
-    }
+    public string? Objection => _isOutvoted
+        ? "has diverged: the state machine differs from that of a majority of the voters, and the replica is copying "
+            + "their state"
+        : _dispute;
 
     /// <summary>The <see cref="MachineActor"/> of the present epoch.</summary>
     public IActorRef Role { get; set; } = ActorRefs.Nobody;
@@ -88,6 +93,19 @@ internal sealed class MachineMonitor(
 
     public bool IsPresent(ReplicaId peer) =>
         _peers.TryGetValue(peer, out var heard) && Now - heard.At <= PresenceTimeout;
+
+    public bool WasHeardSince(ReplicaId peer, TimeSpan time) =>
+        _peers.TryGetValue(peer, out var heard) && heard.At >= time;
+
+    /// <param name="dispute">A mismatch in which this replica may be the wrong side; null if there is none.</param>
+    public void NoteDispute(string? dispute) => _dispute = dispute;
+
+    /// <summary>Records whether the state of a log waits to be replaced by that of the majority.</summary>
+    public void NoteOutvoted(string log, bool isOutvoted)
+    {
+        // With several logs, this replica may still lead the others, so only that learner withholds its answers.
+        _isOutvoted = isOutvoted && log.Length == 0;
+    }
 
     /// <summary>Whether the peer's heartbeats say that it reports no refusals, as with a versioned machine.</summary>
     public bool NeverReports(ReplicaId peer) => _peers.TryGetValue(peer, out var heard) && !heard.Reports;

@@ -8,11 +8,19 @@ namespace Paxi.Actors.CustomStateMachines;
 /// </summary>
 internal sealed class Repairs
 {
+    /// <summary>How often in a row an outvoted state is replaced before the replica stops.</summary>
+    public const int MaxOutvotesInRow = 5;
+
     private const double BytesPerSecond = 16 << 20;
 
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
 
+    /// <summary>A state that was not outvoted for this long counts as repaired.</summary>
+    private static readonly TimeSpan ProbationTime = TimeSpan.FromHours(1);
+
+    private TimeSpan _lastOutvote;
+    private int _outvotesInRow;
     private TimeSpan _pause;
     private TimeSpan _notBefore;
     private bool _wasReadable = true;
@@ -26,6 +34,18 @@ internal sealed class Repairs
     public bool IsLogged { get; set; }
 
     public int Count { get; set; }
+
+    /// <summary>How often a majority had another hash.</summary>
+    public int Outvotes { get; private set; }
+
+    /// <summary>Counts that a majority has another hash. Returns false if that has happened too often.</summary>
+    public bool CountOutvote(TimeSpan now)
+    {
+        Outvotes++;
+        _outvotesInRow = now - _lastOutvote < ProbationTime ? _outvotesInRow + 1 : 1;
+        _lastOutvote = now;
+        return _outvotesInRow <= MaxOutvotesInRow;
+    }
 
     /// <param name="isUrgent">
     /// Whether the log needs a snapshot. The backoff still applies after an unreadable one, to avoid overloading the

@@ -55,6 +55,10 @@ internal abstract class AdmissionFilter(
 
     public abstract void Take(IAdmissionMessage message);
 
+    /// <summary>Answers a well-formed block if it is for the other kind of state machine.</summary>
+    /// <returns>False if the block must take the usual path.</returns>
+    public virtual bool TryAnswerForeign(IncomingBatch batch, MachineKind machine) => false;
+
     /// <summary>Handles a reply to a command that the gateway proposed itself.</summary>
     public virtual void Take(IClientReply reply)
     {

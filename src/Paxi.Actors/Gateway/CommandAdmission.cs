@@ -11,9 +11,10 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// The admission filter for a custom state machine. It refuses commands that need a newer version of the state machine
-/// than some voter runs, and commands for which a state without a total order has no room. Only the gateway that the
-/// client contacted admits a version, so the outcome of each attempt is determined once, however it is forwarded.
+/// The admission filter for a custom state machine. It refuses commands of the key-value store, commands that need a
+/// newer version of the state machine than some voter runs, and commands for which a state without a total order has no
+/// room. Only the gateway that the client contacted admits a version, so the outcome of each attempt is determined
+/// once, however it is forwarded. The default health probe goes to <see cref="HealthProbes"/>.
 /// </summary>
 /// <param name="actor">The gateway's actor context.</param>
 internal sealed class CommandAdmission(
@@ -35,14 +36,25 @@ internal sealed class CommandAdmission(
         reader.NextBlock();
         while (reader.NextCommand())
         {
-            if (StoreRequest.IsOne(reader.Body.Span))
+            if (IsRecognizedStoreCommand(reader.Body.Span))
             {
-                Sort(batch, RefuseStoreCommand, AdmitCustom);
+                Sort(batch, RouteByBytes, AdmitCustom);
                 return;
             }
         }
 
         AdmitCustom(batch);
+    }
+
+    public override bool TryAnswerForeign(IncomingBatch batch, MachineKind machine)
+    {
+        if (machine != MachineKind.Store)
+        {
+            return false;
+        }
+
+        Sort(batch, RouteStoreCommand);
+        return true;
     }
 
     public override void Take(IAdmissionMessage message)
@@ -69,10 +81,20 @@ internal sealed class CommandAdmission(
         }
     }
 
-    private static Verdict RefuseStoreCommand(ReadOnlyMemory<byte> body) =>
-        StoreRequest.IsOne(body.Span)
-            ? new(Route.Refuse, StoreRequest.NoStore.ToArray(), CommandStatus.Invalid)
-            : new(Route.Pass, body);
+    /// <summary>
+    /// For blocks that state no <see cref="MachineKind"/>. In those, a basic command such as a set cannot be
+    /// distinguished from a custom one.
+    /// </summary>
+    private static bool IsRecognizedStoreCommand(ReadOnlySpan<byte> body) =>
+        StoreRequest.IsOne(body) || ClientProbes.IsHealth(body);
+
+    private static Verdict RouteByBytes(ReadOnlyMemory<byte> body) =>
+        IsRecognizedStoreCommand(body.Span) ? RouteStoreCommand(body) : new(Route.Pass, body);
+
+    private static Verdict RouteStoreCommand(ReadOnlyMemory<byte> body) =>
+        ClientProbes.IsHealth(body.Span)
+            ? new(Route.Scan, body)
+            : new(Route.Refuse, StoreRequest.NoStore.ToArray(), CommandStatus.Invalid);
 
     /// <summary>
     /// Splits a body into the command and the value that a protocol has chosen for it, which is null if there is none.

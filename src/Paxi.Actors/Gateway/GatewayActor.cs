@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
@@ -19,7 +20,8 @@ namespace Paxi.Actors.Gateway;
 /// A block of commands passes through these stages. Each stage owns its queues and timers.
 /// <code>
 /// Stage          Where               What it does
-/// 1. Validation  OnRequest           refuses a malformed block, and a read mode that the protocol lacks
+/// 1. Validation  OnRequest           refuses a malformed block, a read mode that the protocol lacks, and commands
+///                                    for the other kind of state machine
 ///                LargeRequestBudget  defers a large block while too many others are unanswered
 /// 2. Watches     HeldWatches         holds the reads of watches until a key changes; they continue at stage 4
 /// 3. Quota       QuotaAdmission      refuses writes for which the store has no room
@@ -72,6 +74,9 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
         _router = new RequestRouter(context, protocol, _replies, _served, this, Context);
         _admission = context.MachineMonitor is { } monitor
             ? new CommandAdmission(context, monitor, this, Context, _router.Route, _router.RefuseCommands)
+            {
+                Scan = (batch, sequence, _) => Probes.Start(batch, sequence),
+            }
             : new StoreAdmission(context, protocol, this, Context, _router.Route, _router.RefuseCommands)
             {
                 Scan = StartScan,
@@ -87,6 +92,8 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     private RangeScans Scans => field ??= new RangeScans(_context, _replies, this, Context);
+
+    private HealthProbes Probes => field ??= new HealthProbes(_context, _protocol, _context.MachineMonitor!, _router);
 
     public static Props Props(ReplicaContext context, IProtocol protocol, ITransport transport)
     {
@@ -133,8 +140,10 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
                 _router.Redirect(requests, Sender);
                 break;
             case ClientRequests requests:
-                OnRequest(new IncomingBatch(
-                    requests.Block, requests.Session, requests.Request, requests.Mode, Origin.Of(Sender), 0));
+                OnRequest(
+                    new IncomingBatch(
+                        requests.Block, requests.Session, requests.Request, requests.Mode, Origin.Of(Sender), 0),
+                    requests.Machine);
                 break;
             case Forward forward:
                 OnRequest(new IncomingBatch(
@@ -213,6 +222,9 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
             case RangeScans.Due:
                 Scans.OnTimer();
                 break;
+            case RollCallAnswered:
+                Probes.AnswerReady();
+                break;
             case IAdmissionMessage note:
                 _admission.Take(note);
                 break;
@@ -273,12 +285,17 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
     /// Validates a block even if it comes from a peer, because a malformed block that was decided would stop every
     /// learner. The later stages assume that it is well-formed.
     /// </summary>
-    private void OnRequest(IncomingBatch batch)
+    private void OnRequest(IncomingBatch batch, MachineKind machine = MachineKind.Unstated)
     {
         if (!BatchReader.TryValidate(batch, out var error) || !Offers(batch.Mode))
         {
             _log.Debug("refused a request of session {0}: {1}", batch.Session, error ?? $"no {batch.Mode} reads");
             _router.Refuse(batch, RefusalReason.Unsupported, _router.Leader);
+            return;
+        }
+
+        if (_admission.TryAnswerForeign(batch, machine))
+        {
             return;
         }
 

@@ -281,9 +281,15 @@ internal sealed class RequestRouter
     public void RefuseCommands(IncomingBatch batch, ResultBlock refusals)
     {
         Refusals++;
+        AnswerCommands(batch, refusals);
+    }
+
+    /// <summary>Sends results that the gateway has produced itself.</summary>
+    public void AnswerCommands(IncomingBatch batch, ResultBlock results)
+    {
         var next = KeepsClients ? _context.Self : Leader ?? _context.Self;
         _replies.Send(
-            batch.Origin, new ClientReplies(batch.Session, next, 0, Ballot, 0, refusals.Count, refusals.Results));
+            batch.Origin, new ClientReplies(batch.Session, next, 0, Ballot, 0, results.Count, results.Results));
     }
 
     private void ServeLocally(IncomingBatch batch)

@@ -89,6 +89,18 @@ internal sealed class StoreAdmission(
         Pass(batch);
     }
 
+    public override bool TryAnswerForeign(IncomingBatch batch, MachineKind machine)
+    {
+        if (machine != MachineKind.Custom || !_features.IsStore)
+        {
+            return false;
+        }
+
+        var reason = "the replicas run the key-value store, and Invoke is for a custom state machine"u8.ToArray();
+        Sort(batch, _ => new(Route.Refuse, reason, CommandStatus.Invalid));
+        return true;
+    }
+
     public override void Take(IClientReply reply) => Maintenance.Take(reply);
 
     public override void Take(IAdmissionMessage message)

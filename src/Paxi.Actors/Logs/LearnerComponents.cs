@@ -1,4 +1,5 @@
 using Paxi.Actors.CustomStateMachines;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Logs;
@@ -11,6 +12,7 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
 {
     private readonly LogRoles _roles;
     private readonly IRoleHost _host;
+    private readonly IJournalStore _journal;
     private readonly StartupReplay _replay;
 
     /// <summary>Null after <see cref="Open"/>, so that earlier epochs can be collected.</summary>
@@ -18,14 +20,14 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
 
     public LearnerComponents(ReplicaContext context, LogOptions options, IRoleHost host)
     {
-        (_roles, _host) = (options.Roles, host);
+        (_roles, _host, _journal) = (options.Roles, host, context.Store);
         _previousEpoch = context.KeptFromLastEpoch<LearnerComponents>(options.Roles.Learner);
         Refused = new RoleCounter(LogMetrics.Refused, context.Self);
         Unanswered = new RoleCounter(LogMetrics.Unanswered, context.Self);
         _replay = StartupReplay.Of(context, options);
         Applied = _replay.Finish() ?? new AppliedState(context, options, _previousEpoch?.Applied);
-        Repair = RefusalRepair.AppliesTo(Applied.State)
-            ? new RefusalRepair(context, Applied.State, host, this, options.RetransmitInterval, Unanswered)
+        Repair = StateRepair.AppliesTo(Applied.State)
+            ? new StateRepair(context, Applied.State, host, this, options.RetransmitInterval, Unanswered)
             : new NoRepair();
         Snapshots = new LearnerSnapshots(context, options, host, Applied, Repair);
         Fetcher = new LogFetcher(context, options, host, Applied, Snapshots.Store, () => Installer!.EndDownload());
@@ -82,6 +84,10 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
         Installer.Dispose();
         Snapshots.Dispose();
     }
+
+    bool IRepairedLearner.ReadOutvotedMark() => LogJournal.ReadOutvotedMark(_journal);
+
+    JournalWrite IRepairedLearner.OutvotedMark(bool isSet) => LogJournal.OutvotedMark(isSet);
 
     void IRepairedLearner.WriteSnapshot() => Snapshots.Write(isInstall: false);
 

@@ -103,6 +103,9 @@ internal sealed class LogLearnerActor : UntypedActor, IWithTimers, IDisposable
             case CatchUpEntries or SnapshotChunk:
                 _parts.Refused.Add();
                 break;
+            case SnapshotRequest when _parts.Repair.IsOutvoted:
+                // Without an answer the peer asks another replica.
+                break;
             case SnapshotRequest request:
                 _snapshotStore.Answer(request);
                 break;

@@ -25,9 +25,9 @@ public static class PaxiHealthChecks
     /// <param name="checks">The builder from <c>AddHealthChecks</c>.</param>
     /// <param name="name">The name of the check.</param>
     /// <param name="probe">
-    /// The read to send. Null reads the key <c>paxi/health</c> in the mode <c>Log</c>, which needs a quorum. A custom
-    /// state machine needs one of its own reads here. If the command has a <see cref="Command.Timeout"/>, that replaces
-    /// the 3 s.
+    /// The read to send. Null reads the key <c>paxi/health</c> in the mode <c>Log</c>, which needs a quorum. A replica
+    /// with a custom state machine answers that read itself, after it has heard from a quorum. If the command has a
+    /// <see cref="Command.Timeout"/>, that replaces the 3 s.
     /// </param>
     /// <param name="tags">Tags for filtering health checks.</param>
     public static IHealthChecksBuilder AddPaxi(
@@ -51,7 +51,8 @@ public static class PaxiHealthChecks
     /// <summary>
     /// Adds a check that is healthy while the replica in this process is ready, as reported by
     /// <c>PaxiExtension.WhyNotReadyAsync</c>. It is degraded if a voter is missing, the store is full, or the
-    /// replica's state differs from that of another voter. It fails if the state differs from most voters.
+    /// replica's state differs from that of another voter or was replaced for that reason. It fails while the state
+    /// differs from most voters.
     /// </summary>
     /// <param name="checks">The builder from <c>AddHealthChecks</c>.</param>
     /// <param name="name">The name of the check.</param>

@@ -28,6 +28,12 @@ internal static class ReplicaHealthCheck
             yield return $"the state machine differs from that of {peers}";
         }
 
+        if (status.Machine.Outvoted > 0)
+        {
+            yield return "the replica has discarded a state that differed from that of the majority "
+                + "(correct the state machine, and restart the replica)";
+        }
+
         if (status.Links.Unavailable is { Length: > 0 } missing)
         {
             yield return $"voters are missing: {string.Join(' ', missing)} (restart or remove them)";

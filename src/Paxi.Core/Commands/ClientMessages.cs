@@ -17,6 +17,9 @@ public sealed record ClientRequests(ulong Session, long Request, ReadMode Mode, 
 
     /// <summary>The trace contexts of the traced commands. The transport sends them first.</summary>
     internal CommandTraces? Traces { get; init; }
+
+    /// <summary>A replica with the other kind of state machine refuses the commands.</summary>
+    internal MachineKind Machine { get; init; }
 }
 
 /// <summary>A message from a replica to a client.</summary>

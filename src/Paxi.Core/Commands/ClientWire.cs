@@ -1,3 +1,4 @@
+using System.Numerics;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Wire;
 
@@ -9,7 +10,7 @@ internal static class ClientWire
     public static void Write(ClientRequests message, WireWriter writer)
     {
         writer.UInt64(message.Session);
-        writer.VarInt(message.Request);
+        WriteRequestNumber(message.Request, message.Machine, writer);
         writer.Byte((byte)message.Mode);
         BatchWire.WriteBatch(message.Block, writer);
     }
@@ -17,9 +18,9 @@ internal static class ClientWire
     public static ClientRequests ReadRequests(ref WireReader reader)
     {
         var session = reader.UInt64();
-        var request = reader.VarInt();
+        var (request, machine) = ReadRequestNumber(ref reader);
         var mode = (ReadMode)reader.Byte((byte)ReadMode.Any);
-        return new ClientRequests(session, request, mode, BatchWire.ReadBatch(ref reader));
+        return new ClientRequests(session, request, mode, BatchWire.ReadBatch(ref reader)) { Machine = machine };
     }
 
     public static void Write(ClientReplies message, WireWriter writer)
@@ -67,4 +68,33 @@ internal static class ClientWire
         var reason = (RefusalReason)reader.Byte((byte)RefusalReason.Unsupported);
         return new ClientRefusal(session, request, reason, reader.Bool() ? reader.Replica() : null);
     }
+
+    /// <summary>
+    /// Writes the number as a varint that is longer than necessary by the value of the kind. The previous release
+    /// (1f541300) reads the same number from it, whereas it would reject a further field.
+    /// </summary>
+    private static void WriteRequestNumber(long request, MachineKind machine, WireWriter writer)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(request);
+        for (var left = VarIntLength(request) + (int)machine; left > 0; left--)
+        {
+            writer.Byte((byte)((request & 0x7F) | (left > 1 ? 0x80L : 0L)));
+            request >>= 7;
+        }
+    }
+
+    private static (long Request, MachineKind Machine) ReadRequestNumber(ref WireReader reader)
+    {
+        var start = reader.Position;
+        var request = reader.VarInt();
+        var padding = reader.Position - start - VarIntLength(request);
+        if (padding > (int)MachineKind.Custom)
+        {
+            throw new WireFormatException($"{padding} is not a kind of state machine");
+        }
+
+        return (request, (MachineKind)padding);
+    }
+
+    private static int VarIntLength(long value) => (BitOperations.Log2((ulong)value) / 7) + 1;
 }

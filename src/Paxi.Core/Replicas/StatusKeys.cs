@@ -56,6 +56,7 @@ internal static class StatusKeys
     // The journal and a custom state machine.
     public const string SyncAge = "sync_age_ms";
     public const string Differs = "differs";
+    public const string Outvoted = "outvoted";
     public const string RejectedCommand = "astray";
 
     // The roles of protocols.

@@ -98,7 +98,8 @@ internal static class StatusParser
 
     private static MachineStatus ParseMachine(Role machine) => new(
         Mismatch: machine.Text(StatusKeys.Differs, unless: StatusValues.None),
-        RejectedCommand: machine.Text(StatusKeys.RejectedCommand, unless: StatusValues.No));
+        RejectedCommand: machine.Text(StatusKeys.RejectedCommand, unless: StatusValues.No),
+        Outvoted: machine.Get<int>(StatusKeys.Outvoted) ?? 0);
 
     private static AccessStatus? ParseAccess(Role access) =>
         (access.Get<int>(AccessStatus.SameKey), access.Get<int>(AccessStatus.DifferentKey)) is ({ } same, { } different)

@@ -64,7 +64,8 @@ internal enum WriteLimit
 /// <summary>The result of comparing a custom state machine with those of the peers.</summary>
 /// <param name="Mismatch">Describes the peers whose state has another hash; null if there are none.</param>
 /// <param name="RejectedCommand">Describes a command that the replica rejected although others executed it.</param>
-internal sealed record MachineStatus(string? Mismatch, string? RejectedCommand);
+/// <param name="Outvoted">How often since its start the replica has found that a majority has another state.</param>
+internal sealed record MachineStatus(string? Mismatch, string? RejectedCommand, int Outvoted);
 
 /// <summary>The values that the roles of the protocol report.</summary>
 /// <param name="Executed">The last executed slot.</param>

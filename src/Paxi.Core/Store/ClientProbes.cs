@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Store;
 
@@ -12,9 +13,14 @@ internal static class ClientProbes
 
     public static Get Health { get; } = new("paxi/health");
 
+    private static byte[] HealthBody { get; } = Encode(Health);
+
     public static Scan Revisions { get; } = new(KeyRange.Of(RevisionsKey)) { CountOnly = true };
 
     public static ListLeases Leases { get; } = new(long.MaxValue);
+
+    /// <summary>Whether the bytes are those of <see cref="Health"/>, which every replica answers.</summary>
+    public static bool IsHealth(ReadOnlySpan<byte> body) => body.SequenceEqual(HealthBody);
 
     /// <param name="command">A decoded command, which has no read mode and no timeout.</param>
     public static bool Contains(Command command) => command == Leases || KeyOf(command) is not null;
@@ -28,4 +34,11 @@ internal static class ClientProbes
         Conditional { When: [], Then: [var only], Else: [] } when only == Revisions => RevisionsKey,
         _ => null,
     };
+
+    private static byte[] Encode(Command command)
+    {
+        var writer = new WireWriter();
+        KeyValueCodec.Write(command, writer);
+        return writer.ToArray();
+    }
 }

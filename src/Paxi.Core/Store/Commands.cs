@@ -95,9 +95,16 @@ public sealed record Transact(IReadOnlyList<KeyCommand> Commands) : Command
 
 /// <summary>
 /// A command for a custom state machine, in the encoding of that state machine. The result is in
-/// <see cref="Reply.Value"/>.
+/// <see cref="Reply.Value"/>. Replicas that run the key-value store refuse it.
 /// </summary>
-public sealed record Invoke(ReadOnlyMemory<byte> Body, bool IsReadOnly) : Command;
+public sealed record Invoke(ReadOnlyMemory<byte> Body, bool IsReadOnly) : Command
+{
+    /// <summary>
+    /// What the request says about the body. Another program may say anything, so tests change it to check how
+    /// replicas treat arbitrary bytes.
+    /// </summary>
+    internal MachineKind Machine { get; init; } = MachineKind.Custom;
+}
 
 /// <summary>How a command ended.</summary>
 public enum Outcome : byte

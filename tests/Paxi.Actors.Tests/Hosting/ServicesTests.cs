@@ -146,7 +146,7 @@ public sealed class ServicesTests
     }
 
     [Fact]
-    public async Task A_replica_whose_state_differs_from_most_is_unhealthy_and_the_others_are_degraded()
+    public async Task A_replica_that_has_copied_the_state_of_the_majority_is_degraded()
     {
         var addresses = FreePorts.Take(3).Select((port, index) =>
             KeyValuePair.Create(new ReplicaId(1, (ushort)(index + 1)), new Address("akka.tcp", "shop", "127.0.0.1", port))).ToArray();
@@ -179,9 +179,8 @@ public sealed class ServicesTests
         await first.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
 
         await counted.Task.WaitAsync(WaitTimeout);
-        var report = await UntilAsync(first.Services, HealthStatus.Degraded);
-        Assert.StartsWith("the state machine differs from that of 1.3 in", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
-        await UntilAsync(third.Services, HealthStatus.Unhealthy);
+        await UntilAsync(third.Services, HealthStatus.Degraded, saying: "has discarded a state that differed");
+        await UntilAsync(first.Services, HealthStatus.Healthy);
         await Task.WhenAll(first.StopAsync(), second.StopAsync(), third.StopAsync()).WaitAsync(WaitTimeout);
     }
 

@@ -7,6 +7,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Protocols;
 using Paxi.TestKit.Ports;
 
@@ -27,6 +28,9 @@ internal sealed class Application(int nodes) : IAsyncDisposable
 
     /// <summary>The content of the section <c>paxi</c>.</summary>
     public string Settings { get; init; } = "";
+
+    /// <summary>Null for the key-value store.</summary>
+    public Func<IStateMachine>? StateMachine { get; init; }
 
     public bool HasZonePerNode { get; init; }
 
@@ -66,6 +70,7 @@ internal sealed class Application(int nodes) : IAsyncDisposable
                 {
                     Self = id,
                     Addresses = Addresses,
+                    StateMachine = StateMachine,
                     Protocol = Custom ?? ProtocolList.Find(Protocol),
                     UsePaxiTransport = !UsesDotNetty,
                     Tls = Tls,

@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 using Xunit;
@@ -138,7 +139,7 @@ public sealed class KeyRevisionTests
         var wrapped = StoreBodies.Keyed([2, 1, (byte)'k', 0]);
         foreach (var body in (byte[][])[wrapped, [.. StoreRequest.Mark, .. wrapped]])
         {
-            var reply = store.Client.Execute(new Invoke(body, IsReadOnly: false));
+            var reply = store.Client.Execute(new Invoke(body, IsReadOnly: false) { Machine = MachineKind.Store });
             Assert.Equal(
                 (Outcome.Failed, "invalid: 27 is not a command of the key-value store"), (reply.Outcome, reply.Error));
         }

@@ -139,7 +139,7 @@ public sealed class StoreGateTests
         byte[][] own = [StoreBodies.MarkedBegin(1), StoreBodies.Mark(Body(Create)), .. Enumerable.Range(0, 9).Select(Tick)];
         foreach (var body in own.SelectMany(static body => (byte[][])[body, [.. StoreRequest.Mark, .. body]]).Append(Body(PutOne)))
         {
-            var reply = store.Client.Execute(new Invoke(body, IsReadOnly: false));
+            var reply = store.Client.Execute(new Invoke(body, IsReadOnly: false) { Machine = MachineKind.Store });
             Assert.Equal(Outcome.Failed, reply.Outcome);
             Assert.EndsWith("is not a command of the key-value store", reply.Error, StringComparison.Ordinal);
         }

@@ -35,8 +35,11 @@ public sealed class HashTests
         files.Cluster.Tolerates = Tolerated.Everything;
         files.Do("put a 5");
         files.Wait(10);
-        Assert.Equal([ReplicaState.Running, ReplicaState.Running, ReplicaState.Stopped], States(files));
-        Assert.Matches(@"^3\.1 in (object 'a'|the state[^,]*)$", files.Of("1.1", "differs"));
+        var isRepaired = ((IEnumerable<string>)RepairTests.Logs).Contains(algorithm);
+        Assert.Equal(
+            [ReplicaState.Running, ReplicaState.Running, isRepaired ? ReplicaState.Running : ReplicaState.Stopped],
+            States(files));
+        Assert.Matches(isRepaired ? "^none$" : @"^3\.1 in (object 'a'|the state[^,]*)$", files.Of("1.1", "differs"));
         Assert.Single(
             files.Errors, line => line.StartsWith("Replicas 1.1 and 3.1 differ in ", StringComparison.Ordinal));
     }
@@ -69,11 +72,10 @@ public sealed class HashTests
         files.Cluster.Tolerates = Tolerated.Everything;
         var (client, count) = (files.Client("1.1"), 0);
         Put();
-        files.Wait(10);
+        files.Wait(20);
         Assert.InRange(count, 100, int.MaxValue);
-        Assert.StartsWith("3.1 in", files.Of("1.1", "differs"), StringComparison.Ordinal);
-        Assert.DoesNotContain("2.1", files.Of("1.1", "differs"), StringComparison.Ordinal);
-        Assert.All(files.Errors, line => Assert.Matches("differ in|^Replica 3.1 has diverged", line));
+        Assert.Contains(files.Errors, IsFoundByFirst);
+        Assert.All(files.Errors, line => Assert.Matches(@"3\.1.* differ in|^Replica 3\.1 has diverged", line));
 
         Files Make(int padding) => isParted ? new PartedFiles(padding) : new Files(padding);
 
@@ -98,11 +100,8 @@ public sealed class HashTests
     }
 
     [Theory]
-    [InlineData("paxos", "1.1")]
-    [InlineData("paxos", "3.1")]
-    [InlineData("raft", "1.1")]
     [InlineData("wpaxos", "1.1")]
-    public void A_replica_that_differs_from_the_majority_stays_stopped_and_the_others_serve(string algorithm, string id)
+    public void A_replica_whose_object_differs_stays_stopped_and_the_others_serve(string algorithm, string id)
     {
         using var files = new MachineCluster(algorithm, () => new PartedFiles(), settings: GridOf(algorithm));
         files.Cluster.Tolerates = Tolerated.Everything;
@@ -147,7 +146,8 @@ public sealed class HashTests
 
         files.Restart("2.1", () => new Files());
         files.Wait(15);
-        Assert.Equal([ReplicaState.Running, ReplicaState.Running, ReplicaState.Stopped], States(files));
+        Assert.All(States(files), state => Assert.Equal(ReplicaState.Running, state));
+        Assert.Equal("1", files.Of("3.1", "repairs"));
         Assert.Equal(Outcome.Done, files.Client("1.1").Execute(MachineCluster.Command("put a 7")).Outcome);
     }
 
@@ -216,7 +216,7 @@ public sealed class HashTests
             files.Wait(15);
         }
 
-        Assert.StartsWith("3.1 in", parted.Of("1.1", "differs"), StringComparison.Ordinal);
+        Assert.Contains(parted.Errors, IsFoundByFirst);
         Assert.EndsWith("has more than 4194304 bytes and does not implement IPartedStateMachine",
             whole.Of("1.1", "hashing"), StringComparison.Ordinal);
         Assert.All(machines, machine => Assert.InRange(machine.WholeSnapshots, 0, machine is PartedFiles ? 0 : 2));
@@ -237,6 +237,9 @@ public sealed class HashTests
         Assert.Null(store.Of("1.1", "version"));
         Assert.Empty(store.Errors);
     }
+
+    private static bool IsFoundByFirst(string line) =>
+        line.StartsWith("Replicas 1.1 and 3.1 differ in ", StringComparison.Ordinal);
 
     private static string GridOf(string algorithm) => algorithm == "wpaxos" ? "grid.fz = 1" : "";
 

@@ -109,7 +109,8 @@ public sealed class ForwardBatchTests : IDisposable
     {
         foreach (var body in bodies)
         {
-            _client.Send(new Invoke(Encoding.UTF8.GetBytes(body), IsReadOnly: false), reply => _replies.Add((body, reply)));
+            var command = new Invoke(Encoding.UTF8.GetBytes(body), IsReadOnly: false) { Machine = MachineKind.Store };
+            _client.Send(command, reply => _replies.Add((body, reply)));
         }
     }
 

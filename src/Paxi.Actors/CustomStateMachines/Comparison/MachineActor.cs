@@ -4,6 +4,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.CustomStateMachines;
@@ -15,9 +16,10 @@ namespace Paxi.Actors.CustomStateMachines;
 /// </summary>
 internal sealed class MachineActor : UntypedActor, IWithTimers
 {
-    private const string PossibleCauses =
-        "The state machine is not deterministic, was changed without a new version, "
-        + "or serializes equal states differently.";
+    private const string PossibleCauses = MachineMonitor.PossibleCauses;
+
+    /// <summary>The health probes of this time share one roll call, which limits the heartbeats.</summary>
+    private static readonly TimeSpan RollCallDelay = TimeSpan.FromMilliseconds(10);
 
     private static readonly TimeSpan MaxHeartbeatInterval = TimeSpan.FromSeconds(1);
 
@@ -46,6 +48,7 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
 
     /// <summary>Since when a majority has had another hash; null if none has.</summary>
     private TimeSpan? _outvotedSince;
+    private TimeSpan _rollCallEnd = TimeSpan.MinValue;
 
     public MachineActor(ReplicaContext context)
     {
@@ -79,6 +82,15 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
             case MachineHeartbeat heartbeat:
                 OnHeartbeat(heartbeat);
                 break;
+            case RollCall:
+                OnRollCall();
+                break;
+            case RollCallDue:
+                SendHeartbeat(_peers, asks: true);
+                break;
+            case Persisted { Token: RepeatedDivergence stop }:
+                Context.Parent.Tell(stop);
+                break;
             case ToPeer outgoing:
                 _context.Links.Send(outgoing.To, outgoing.Message);
                 break;
@@ -107,6 +119,15 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         }
     }
 
+    private void OnRollCall()
+    {
+        _rollCallEnd = _monitor.Now + RollCall.Duration;
+        if (!Timers.IsTimerActive(RollCallDue.Instance))
+        {
+            Timers.StartSingleTimer(RollCallDue.Instance, RollCallDue.Instance, RollCallDelay);
+        }
+    }
+
     private void OnHeartbeat(MachineHeartbeat heartbeat)
     {
         if (heartbeat.Asks)
@@ -118,6 +139,11 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         if (!_peers.Contains(heartbeat.From))
         {
             return;
+        }
+
+        if (_monitor.Now < _rollCallEnd)
+        {
+            _context.Role(KernelRoles.Gateway).Tell(RollCallAnswered.Instance, Self);
         }
 
         _monitor.Use($"what replica {heartbeat.From} has executed", heartbeat.InUse);
@@ -141,11 +167,11 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
     {
         var verdict = new MachineVerdict(
             _context.Self, _context.Epoch.Members, _monitor.Hashes.Mismatches(_peers), _monitor.IsPresent);
-        _monitor.Objection = verdict.OpenDispute() is { } dispute
+        _monitor.NoteDispute(verdict.OpenDispute() is { } dispute
             ? $"may have diverged: the state machine differs from that of {dispute.Peer} in {dispute.Theirs.Point}, "
                 + $"and no majority confirms this replica. {PossibleCauses} Start the other voters, or correct the "
                 + "state machine"
-            : null;
+            : null);
         if (verdict.OpposingMajority() is not var (point, voters))
         {
             _outvotedSince = null;
@@ -155,6 +181,12 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
         _outvotedSince ??= _monitor.Now;
         if (_monitor.ComparesRefusals && _monitor.Now - _outvotedSince < WithdrawalTime)
         {
+            return;
+        }
+
+        if (!point.IsObject && _monitor.Repairs.TryGetValue(point.Name, out var repairs))
+        {
+            repairs.Learner.Tell(new Outvoted(voters), Self);
             return;
         }
 
@@ -180,9 +212,15 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
                 _monitor.Repairs.Values.Select(static log => log.Problem).Max(StringComparer.Ordinal)
                 ?? StatusValues.No),
             new("repairs", Format(_monitor.Repairs.Values.Sum(static log => log.Count))),
+            new(StatusKeys.Outvoted, Format(_monitor.Repairs.Values.Sum(static log => log.Outvotes))),
         ]);
 
         static string Format(int? version) => version?.ToString(CultureInfo.InvariantCulture) ?? "unknown";
+    }
+
+    private sealed record RollCallDue : INoSerializationVerificationNeeded
+    {
+        public static readonly RollCallDue Instance = new();
     }
 
     private sealed record HeartbeatDue : INoSerializationVerificationNeeded

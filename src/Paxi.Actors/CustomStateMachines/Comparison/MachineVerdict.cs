@@ -3,9 +3,12 @@ namespace Paxi.Actors.CustomStateMachines;
 // What a replica does when the hashes of a log or an object differ. As for a diverged log (Verdict.cs), a majority
 // of the voters decides:
 //
-//   a majority has one hash, and this replica another          it stops permanently
+//   a majority has one hash, and this replica another          it copies their state (StateRepair.cs)
 //   the voters that do not differ from it are no majority      it serves no clients, but still votes
 //   otherwise                                                  it keeps serving
+//
+// Only the learner of a log can replace its state. For an object, or in epaxos, the first rule stops the replica
+// permanently.
 //
 // The second rule leaves all journals usable, because no state is known to be the right one. It also applies to a
 // state machine that serializes equal states differently, which a restart with a corrected one resolves.
@@ -17,7 +20,7 @@ internal sealed class MachineVerdict(
     Func<ReplicaId, bool> isPresent)
 {
     /// <summary>A position at which a majority has one other hash, and those voters; otherwise null.</summary>
-    /// <remarks>A stop is permanent, so a silent peer does not count. It may have discarded its state.</remarks>
+    /// <remarks>The state is given up, so a silent peer does not count. It may have discarded its own.</remarks>
     public (HashPoint Point, ReplicaId[] Voters)? OpposingMajority()
     {
         var majority = mismatches.Where(mismatch => isPresent(mismatch.Peer))

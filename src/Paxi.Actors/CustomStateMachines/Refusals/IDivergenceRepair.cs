@@ -1,12 +1,12 @@
+using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.CustomStateMachines;
 
 /// <summary>
-/// The learner's interface to the automatic repair of a custom state machine (see RefusalMessages.cs). The default
-/// implementations apply where nothing is repaired: to the key-value store, and to state machines that declare a
-/// version.
+/// The learner's interface to the automatic repair of a custom state machine (see StateRepair.cs). The default
+/// implementations apply where nothing is repaired, as to the key-value store.
 /// </summary>
 internal interface IDivergenceRepair
 {
@@ -15,6 +15,9 @@ internal interface IDivergenceRepair
 
     /// <summary>The state has diverged or may have, so this replica must neither lead nor serve reads.</summary>
     bool BlocksServing => false;
+
+    /// <summary>A majority has another state, so even the earlier snapshots may be wrong.</summary>
+    bool IsOutvoted => false;
 
     /// <summary>The state has been read from the journal, or was kept from the previous epoch.</summary>
     void Open(IDivergenceRepair? previousEpoch) { }
@@ -63,6 +66,11 @@ internal interface IRepairedLearner
     bool IsWritingSnapshot { get; }
 
     bool IsReplacingState { get; }
+
+    /// <summary>Whether the journal says that a majority has another state.</summary>
+    bool ReadOutvotedMark();
+
+    JournalWrite OutvotedMark(bool isSet);
 
     void WriteSnapshot();
 

@@ -39,8 +39,17 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
 
     private bool HasHeldRead => _commands.Exists(static command => command.IsHeld);
 
-    public bool HasRoomFor(PendingCommand command) =>
-        IsEmpty || (_commands.Count < BatchReader.MaxCommandsPerBlock && _bytes + command.Body.Length <= MaxBytes);
+    public bool HasRoomFor(PendingCommand command)
+    {
+        if (IsEmpty)
+        {
+            return true;
+        }
+
+        // A request states one kind of state machine for all its commands.
+        return command.Machine == _commands[0].Machine
+            && _commands.Count < BatchReader.MaxCommandsPerBlock && _bytes + command.Body.Length <= MaxBytes;
+    }
 
     public void Add(PendingCommand command)
     {
@@ -85,12 +94,14 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
         }
 
         var block = BatchWriter.Block(session, lowest, _bodies);
+        var machine = _commands[0].Machine;
         _commands.Clear();
         _bodies.Clear();
         _bytes = 0;
         Deadline = long.MaxValue;
         var traced = traces is null ? null : new CommandTraces(session, traces);
-        sink.Send(Replicas[target], new ClientRequests(session, request, mode, block) { Traces = traced });
+        sink.Send(
+            Replicas[target], new ClientRequests(session, request, mode, block) { Traces = traced, Machine = machine });
         return retryAt;
     }
 }

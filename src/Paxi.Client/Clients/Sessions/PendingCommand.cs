@@ -37,6 +37,13 @@ internal sealed class PendingCommand
 
     public bool IsOpening => Command is null;
 
+    public MachineKind Machine => Command switch
+    {
+        null => MachineKind.Unstated,
+        Invoke invoke => invoke.Machine,
+        _ => MachineKind.Store,
+    };
+
     /// <summary>The only key that it uses; null if it may use several.</summary>
     public string? Key => Command switch
     {

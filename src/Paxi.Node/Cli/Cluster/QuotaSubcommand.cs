@@ -65,7 +65,8 @@ internal static class QuotaSubcommand
         if (!HoldsForMajority(status, static _ => true))
         {
             return Fail(context, ExitStatus.Failed,
-                "nothing was changed: a majority of the voters must run and report a quota; run `paxi status`");
+                "nothing was changed: a majority of the voters must run and report a quota, which a custom state "
+                + "machine lacks; run `paxi status`");
         }
 
         var replicas = ReplicaQuota.All(status);
@@ -131,7 +132,8 @@ internal static class QuotaSubcommand
     {
         if (ReplicaQuota.All(status).Length == 0)
         {
-            return Fail(context, ExitStatus.Failed, "no replica reports a quota; run `paxi status`");
+            return Fail(context, ExitStatus.Failed,
+                "no replica reports a quota, which a custom state machine lacks; run `paxi status`");
         }
 
         if (isJson)

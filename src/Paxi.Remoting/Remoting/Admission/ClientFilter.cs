@@ -239,6 +239,12 @@ internal sealed partial class ClientFilter(
             return (null, Defer(requests, $"{caller.Name} opens sessions too fast"));
         }
 
+        // A custom state machine must not be asked about these commands. The gateway executes none of them.
+        if (requests.Machine == MachineKind.Store && access.IsCustom && caller?.May(Permissions.Read) == true)
+        {
+            return (payload, null);
+        }
+
         var denied = new List<(long Sequence, Denial Denial)>();
         return _commands.Check(block, denied) is not { } kept ? (payload, null) : (
             kept.Count == 0

@@ -54,6 +54,8 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
 
     public bool IsStore => _machine is IBuiltInStore;
 
+    public bool IsCustom => KnowsCommands && !IsStore;
+
     /// <summary>Valid once it <see cref="KnowsCommands"/>.</summary>
     public bool HasTotalOrder { get; private set; }
 
@@ -129,6 +131,12 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
         if (Continuation.Begins(command.Span))
         {
             return false;
+        }
+
+        // A custom state machine does not know this read, which the gateway answers for it.
+        if (ClientProbes.IsHealth(command.Span))
+        {
+            return true;
         }
 
         if (StoreRequest.IsOne(command.Span))

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
@@ -15,15 +16,19 @@ namespace Paxi.Actors.CustomStateMachines;
 //   all later slots           The state may be wrong, so all are held.
 //
 // If the verdict is that this replica has diverged, it drops the held results and copies the state of a peer.
+//
+// A replica is outvoted if a majority has another hash of the state (MachineVerdict.cs). It is not known since when its
+// state is wrong, so it sends no result and no snapshot until it has copied the state of one of those voters. Hashing
+// can take minutes to find the mismatch again, so a mark in the journal keeps the verdict until the copy is durable.
 
 /// <summary>
-/// Repairs a custom state machine without versions that refused a command which other replicas executed.
-/// RefusalMessages.cs describes the protocol. After a refusal, no result is sent until a majority has refused the
-/// command too. Until the verdict, the refusal is not reported and no snapshot of it is committed, so a restart
-/// executes the slot again and asks again.
+/// Replaces the state of a custom state machine with that of a peer, if it is outvoted, or if it has no versions and
+/// refused a command which other replicas executed. RefusalMessages.cs describes the protocol. After a refusal, no
+/// result is sent until a majority has refused the command too. Until the verdict, the refusal is not reported and no
+/// snapshot of it is committed, so a restart executes the slot again and asks again.
 /// </summary>
 /// <param name="unanswered">Counts the results that are dropped. Their clients retry.</param>
-internal sealed class RefusalRepair(
+internal sealed class StateRepair(
     ReplicaContext context, ReplicatedState state, IRoleHost host, IRepairedLearner learner, TimeSpan timeout,
     RoleCounter unanswered) : IDivergenceRepair
 {
@@ -48,18 +53,37 @@ internal sealed class RefusalRepair(
     private StateHasher? _hasher;
     private TimeSpan _nextSnapshot;
 
-    public bool IsDiverged => _refusals.Diverged is not null;
+    /// <summary>The majority that has another state; empty if only the journal's mark is known.</summary>
+    private ReplicaId[]? _outvotedBy;
+
+    /// <summary>The slot of the snapshot that has replaced an outvoted state, until it is durable.</summary>
+    private long? _replacementSlot;
+
+    public bool IsDiverged => _refusals.Diverged is not null || IsOutvoted;
+
+    public bool IsOutvoted => _outvotedBy is not null;
 
     public bool BlocksServing => _refusals.MayHaveDiverged || IsDiverged;
 
     /// <summary>The exact type is required, because a subclass may execute commands in its own way.</summary>
     public static bool AppliesTo(ReplicatedState state) =>
-        state.MachineMonitor is { ComparesRefusals: true } && state.GetType() == typeof(ReplicatedState);
+        state.MachineMonitor is not null && state.GetType() == typeof(ReplicatedState);
 
     public void Open(IDivergenceRepair? previousEpoch)
     {
-        _refusals = (previousEpoch as RefusalRepair)?._refusals ?? new UnconfirmedRefusals(_monitor, learner.Executed);
-        state.Refused = [];
+        state.Refused = _monitor.ComparesRefusals ? [] : null;
+        if (previousEpoch is StateRepair previous)
+        {
+            _refusals = previous._refusals;
+            _replacementSlot = previous._replacementSlot;
+            SetOutvoted(previous._outvotedBy);
+            return;
+        }
+
+        _refusals = new UnconfirmedRefusals(_monitor, learner.Executed);
+
+        // An operator turns the comparison off to read a state that the other replicas do not confirm.
+        SetOutvoted(_monitor.CompareInterval > TimeSpan.Zero && learner.ReadOutvotedMark() ? [] : null);
     }
 
     public void Start(StateHasher? hasher)
@@ -72,6 +96,12 @@ internal sealed class RefusalRepair(
     {
         switch (message)
         {
+            case RefusalQuery or RefusalReport when !_monitor.ComparesRefusals:
+                // This replica records no refusals, so its report would claim that it executed every command.
+                return true;
+            case Outvoted outvoted:
+                OnOutvoted(outvoted.Voters);
+                break;
             case RefusalQuery query:
                 OnQuery(query);
                 return true;
@@ -114,6 +144,12 @@ internal sealed class RefusalRepair(
 
     public Executed? Filter(Executed results)
     {
+        if (IsOutvoted)
+        {
+            Drop(results);
+            return null;
+        }
+
         if (results.ExecutedTo < _refusals.FirstUndecided)
         {
             return _refusals.Disputed.MarkResults(results, host);
@@ -138,6 +174,12 @@ internal sealed class RefusalRepair(
 
     public void OnProgress()
     {
+        if (_replacementSlot <= learner.SnapshotSlot)
+        {
+            _replacementSlot = null;
+            StoreMark(isSet: false);
+        }
+
         if (IsDiverged)
         {
             _snapshotRequests.Clear();
@@ -174,6 +216,12 @@ internal sealed class RefusalRepair(
             _hasher?.Resume();
         }
 
+        if (IsOutvoted)
+        {
+            _replacementSlot = learner.Executed;
+            SetOutvoted(null);
+        }
+
         DropHeld();
         (_refusals, _repairs.Problem) = (new UnconfirmedRefusals(_monitor, learner.Executed, source), null);
         _queries.Values.ToList().ForEach(SendReport);
@@ -198,6 +246,10 @@ internal sealed class RefusalRepair(
         {
             OnDiverged(slot, executors);
         }
+        else if (IsOutvoted)
+        {
+            Withdraw();
+        }
         else if (_refusals.MayHaveDiverged)
         {
             // The hash of a state that answers nothing must not keep the peer that executed the command from serving.
@@ -211,17 +263,58 @@ internal sealed class RefusalRepair(
         }
 
         learner.OnVerdict();
-        if (_refusals.FirstUndecided != long.MaxValue && !host.IsTimerActive(typeof(CheckDue)))
+        var isWaiting = _refusals.FirstUndecided != long.MaxValue || IsOutvoted;
+        if (isWaiting && !host.IsTimerActive(typeof(CheckDue)))
         {
             host.StartTimer(new CheckDue(), timeout / 4);
         }
     }
 
-    private void OnDiverged(long slot, ReplicaId[] executors)
+    private void OnOutvoted(ReplicaId[] voters)
+    {
+        if (IsOutvoted)
+        {
+            return;
+        }
+
+        _replacementSlot = null;
+        SetOutvoted(voters);
+        var finding = $"Replica {context.Self} has diverged from a majority of the voters "
+            + $"({string.Join(", ", voters)}): the state machine differs from theirs before or in "
+            + $"{Describe(learner.Executed)}. {MachineMonitor.PossibleCauses}";
+        if (_repairs.CountOutvote(host.Now))
+        {
+            host.Log.Error("{0} The replica copies their state, and serves no requests until then.", finding);
+            StoreMark(isSet: true);
+            return;
+        }
+
+        // The stop waits for the mark, so that the next start begins with the state of a peer.
+        var stop = new RepeatedDivergence($"{finding} Copying their state {Repairs.MaxOutvotesInRow} times has not "
+            + "helped, so the replica has stopped. Correct the state machine, and restart the replica.");
+        context.Journal.Tell(new Persist([learner.OutvotedMark(isSet: true)], stop), _monitor.Role);
+    }
+
+    private void SetOutvoted(ReplicaId[]? voters)
+    {
+        _outvotedBy = voters;
+        _monitor.NoteOutvoted(context.LogName, IsOutvoted);
+    }
+
+    private void StoreMark(bool isSet) =>
+        context.Journal.Tell(new Persist([learner.OutvotedMark(isSet)], Token: this), host.Self);
+
+    /// <summary>Stops offering results, snapshots and hashes of a state that is going to be replaced.</summary>
+    private void Withdraw()
     {
         DropHeld();
         _snapshotRequests.Clear();
         _hasher?.Pause();
+    }
+
+    private void OnDiverged(long slot, ReplicaId[] executors)
+    {
+        Withdraw();
         _repairs.Problem = _refusals.IsDivergenceAssumed ? DescribeUncertain(slot) : $"yes, in {Describe(slot)}";
         if (!_repairs.IsLogged && !_refusals.IsDivergenceAssumed)
         {
@@ -236,7 +329,8 @@ internal sealed class RefusalRepair(
     /// <summary>The learner keeps executing until this is due, because that fills the gaps in its log.</summary>
     private void ReplaceStateWhenDue()
     {
-        if (_refusals.Diverged is not var (_, executors) || learner.IsReplacingState || learner.IsWritingSnapshot
+        var sources = _outvotedBy ?? _refusals.Diverged?.Executors;
+        if (sources is null || learner.IsReplacingState || learner.IsWritingSnapshot
             || !_repairs.IsDue(host.Now, isUrgent: learner.NeedsSnapshot))
         {
             return;
@@ -244,7 +338,7 @@ internal sealed class RefusalRepair(
 
         if (context.Members.Remove(context.Self) is { IsEmpty: false } others)
         {
-            learner.ReplaceState(executors.Any(IsVoter) ? [.. executors.Where(IsVoter)] : [.. others],
+            learner.ReplaceState(sources.Any(IsVoter) ? [.. sources.Where(IsVoter)] : [.. others],
                 (peer, slot) => Send(peer, new SnapshotWish(context.Self, context.LogName, slot)));
         }
     }
