@@ -265,6 +265,16 @@ public sealed class PermissionsTests(RuledReplica replica) : IClassFixture<Ruled
     }
 
     [Fact]
+    public async Task A_reader_may_probe_a_custom_state_machine_and_learns_why_a_get_fails()
+    {
+        const string Rules = "paxi.access.users.shop { token = t, may = [read] }";
+        await using var node = new SecureNode(null, Rules).WithReplica(machine: () => new StateMachines.Diary());
+        await using var client = node.Connect(null, "t");
+        Assert.Null((await client.SendAsync(new Get("paxi/health"))).Error);
+        Assert.EndsWith("the key-value store", (await client.SendAsync(new Get("k"))).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Status_needs_the_right_to_read()
     {
         using var peer = await DialAsync("of-feeder");
