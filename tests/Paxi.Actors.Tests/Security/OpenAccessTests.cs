@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
@@ -30,11 +31,17 @@ public sealed class OpenAccessTests
         await using var replica = new SecureNode(null, $"{OnAllAddresses}\n{Users}");
         await using var client = new SecureNode(null, $"{OnAllAddresses}\n{Users}");
         await using var allowed = new SecureNode(null, $"{OnAllAddresses}\n{Users}\npaxi.access.clear-text = on");
+        var config = Akka.Configuration.ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp.port = 0")
+            .WithFallback(client.System.Settings.Config);
+        var connection = new ConnectionSetup($"127.0.0.1:{allowed.Ports[0]}", null);
+        var setup = SystemConfiguration.Setup(client.Settings, config).And(connection);
+        using var withString = ActorSystem.Create("app", setup);
 
         ConfigurationException[] refusals =
         [
             Assert.Throws<ConfigurationException>(() => replica.WithReplica()),
             Assert.Throws<ConfigurationException>(() => PaxiExtension.Get(client.System).Client),
+            Assert.Throws<ConfigurationException>(() => PaxiExtension.Get(withString).Client),
         ];
 
         Assert.All(refusals, static refusal => Assert.Matches("reach 0.0.0.0:[0-9]+ without TLS", refusal.Message));
