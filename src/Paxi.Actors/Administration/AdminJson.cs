@@ -34,6 +34,11 @@ internal static class AdminJson
     public static T Read<T>(byte[] message) =>
         JsonSerializer.Deserialize<T>(message.AsSpan(1), s_options) ?? throw new JsonException("it is empty");
 
+    /// <summary>For a request whose arguments are optional.</summary>
+    /// <exception cref="JsonException">The body is neither null nor a <typeparamref name="T"/>.</exception>
+    public static T Read<T>(byte[] message, T ifNull) =>
+        JsonSerializer.Deserialize<T>(message.AsSpan(1), s_options) ?? ifNull;
+
     /// <summary>Lowering the level is safe, because commands take it from the status of the roles.</summary>
     private static Epoch ForCommands(Epoch epoch) => epoch with { Level = Math.Min(epoch.Level, MaxSentLevel) };
 

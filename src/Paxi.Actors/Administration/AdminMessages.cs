@@ -21,7 +21,7 @@ namespace Paxi.Actors.Administration;
 //   ReadOwner            OwnerRequest         KeyOwner
 //   ReadLoss             LossQuery            LossReport
 //   RemoveLostZone       RemoveLostZone       ChangeEnded
-//   Bootstrap                                 BootstrapAnswer
+//   Bootstrap            [BootstrapRequest]   BootstrapAnswer
 
 /// <summary>What <c>paxi status</c> shows of one replica.</summary>
 /// <param name="Epoch">The epoch in which the replica's roles run; null until they have started.</param>

@@ -140,7 +140,8 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
             AdminOperation.ReadOwner => DoneAsync(_admin.ReadOwnerAsync(Checked(Read<OwnerRequest>()))),
             AdminOperation.ReadLoss => DoneAsync(_admin.ReadLossAsync(Read<LossQuery>())),
             AdminOperation.RemoveLostZone => ChangeAsync(Checked(Read<RemoveLostZone>())),
-            AdminOperation.Bootstrap => DoneAsync(_admin.BootstrapAsync()),
+            AdminOperation.Bootstrap =>
+                DoneAsync(_admin.BootstrapAsync(AdminJson.Read(request, BootstrapRequest.Instance))),
             _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };
 

@@ -3,7 +3,7 @@ using Paxi.Actors.Epochs;
 namespace Paxi.Actors.Administration;
 
 /// <summary>How a <see cref="BootstrapCall"/> has ended.</summary>
-/// <param name="Last">The last answer. Unless the cluster exists, the call has timed out.</param>
+/// <param name="Last">The last answer. Unless it is final, the call has timed out.</param>
 /// <param name="HasProposed">Whether a replica has answered that it proposes the first epoch.</param>
 /// <param name="LacksAnswer">Whether a request got no answer, as from a replica that is loading its data.</param>
 internal sealed record BootstrapOutcome(BootstrapAnswer Last, bool HasProposed, bool LacksAnswer)
@@ -14,13 +14,13 @@ internal sealed record BootstrapOutcome(BootstrapAnswer Last, bool HasProposed, 
 
     public bool MayHaveProposed => HasProposed || LacksAnswer;
 
-    /// <summary>The message for a timeout.</summary>
+    /// <summary>The message for a timeout or a refusal.</summary>
     public string Problem => MayHaveProposed
         ? $"it is unknown whether the cluster was created: {Last.Text}. It is safe to try again"
         : $"no cluster was created: {Last.Text}";
 }
 
-/// <summary>Repeats a <see cref="BootstrapRequest"/> until the cluster exists.</summary>
+/// <summary>Repeats a <see cref="BootstrapRequest"/> until the cluster exists, or a replica refuses.</summary>
 internal static class BootstrapCall
 {
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(60);
@@ -39,7 +39,7 @@ internal static class BootstrapCall
             var answer = await ask().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             hasProposed |= answer.State == BootstrapState.Proposed;
             lacksAnswer |= answer.State == BootstrapState.Unanswered;
-            if (answer.State == BootstrapState.Exists || deadline.IsCancellationRequested)
+            if (answer.State is BootstrapState.Exists or BootstrapState.Unconfirmed || deadline.IsCancellationRequested)
             {
                 return new BootstrapOutcome(answer, hasProposed, lacksAnswer);
             }

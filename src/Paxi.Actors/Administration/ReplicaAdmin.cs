@@ -58,7 +58,7 @@ internal sealed class ReplicaAdmin(IActorRef replica, TimeSpan timeout, Cancella
             : ChangeEnded.Refused(epoch, PlacementChange.Outdated(epoch.Number));
     }
 
-    public Task<BootstrapAnswer> BootstrapAsync() => AskAsync<BootstrapAnswer>(BootstrapRequest.Instance);
+    public Task<BootstrapAnswer> BootstrapAsync(BootstrapRequest request) => AskAsync<BootstrapAnswer>(request);
 
     public Task<QuotaChanged> ChangeQuotaAsync(ChangeQuota change) => AskAsync<QuotaChanged>(change);
 

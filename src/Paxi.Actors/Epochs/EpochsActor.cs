@@ -86,8 +86,8 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
                 Sender.Tell(_parts.Floors.OnRequest(floors));
                 _parts.Planner.Advance();
                 break;
-            case BootstrapRequest:
-                Sender.Tell(_parts.Bootstrap.OnRequest());
+            case BootstrapRequest bootstrap:
+                Sender.Tell(_parts.Bootstrap.OnRequest(bootstrap));
                 _parts.Planner.Advance();
                 break;
             case FinishUpgrade:

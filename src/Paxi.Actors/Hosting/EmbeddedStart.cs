@@ -116,7 +116,12 @@ internal sealed class EmbeddedStart(ExtendedActorSystem system, EmbeddedActors a
         // Members without a replica log each question as a dead letter, so they are asked only if addresses change.
         var lacksAddresses = request.HasMoved || plan.Voters.Any(voter => request.Data.Saved!.Find(voter) is null);
         var searches = plan.Decision.Step == StartStep.Restart && lacksAddresses;
-        return plan with { Seeds = others, Search = searches ? search.FindMembers : null };
+        return plan with
+        {
+            Seeds = others,
+            HasSeedNodes = !Seeds.IsEmpty,
+            Search = searches ? search.FindMembers : null,
+        };
     }
 
     private StartPlan RunPlanner(StartPlanner planner)

@@ -119,13 +119,40 @@ public sealed partial class PaxiExtension : IExtension
     /// <param name="timeout">How long to wait; null for 60 seconds.</param>
     /// <param name="cancellationToken">Ends the wait. The cluster may still be created.</param>
     /// <returns>True if the replica has confirmed that it creates the cluster; false if one exists already.</returns>
-    /// <exception cref="InvalidOperationException">This system hosts no replica.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// This system hosts no replica. Or it has seed nodes and its replica is the only initial voter, which needs
+    /// <see cref="BootstrapSingleVoterAsync"/>.
+    /// </exception>
     /// <exception cref="TimeoutException">The message says what is missing. The call can be repeated.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    public async Task<bool> BootstrapAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+    public Task<bool> BootstrapAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        RequestBootstrapAsync(BootstrapRequest.Instance, timeout, cancellationToken);
+
+    /// <summary>
+    /// Creates the cluster of a single initial voter, like <c>paxi bootstrap --single-voter</c>. The call states that
+    /// the cluster is new. After the loss of that voter's disk, it would create a second cluster beside the members
+    /// that have joined, so never repeat it automatically.
+    /// </summary>
+    /// <param name="timeout">How long to wait; null for 60 seconds.</param>
+    /// <param name="cancellationToken">Ends the wait. The cluster may still be created.</param>
+    /// <returns>True if the replica has confirmed that it creates the cluster; false if one exists already.</returns>
+    /// <exception cref="InvalidOperationException">This system hosts no replica.</exception>
+    /// <exception cref="TimeoutException">The message says what is missing.</exception>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
+    public Task<bool> BootstrapSingleVoterAsync(
+        TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        RequestBootstrapAsync(new BootstrapRequest { ConfirmsSingleVoter = true }, timeout, cancellationToken);
+
+    private async Task<bool> RequestBootstrapAsync(
+        BootstrapRequest request, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         var outcome = await BootstrapCall
             .RunAsync(AskAsync, timeout ?? BootstrapCall.DefaultTimeout, cancellationToken).ConfigureAwait(false);
+        if (outcome.Last.State == BootstrapState.Unconfirmed)
+        {
+            throw new InvalidOperationException(outcome.Problem);
+        }
+
         return outcome.Exists ? outcome.IsCreated : throw new TimeoutException(outcome.Problem);
 
         async Task<BootstrapAnswer> AskAsync()
@@ -134,7 +161,7 @@ public sealed partial class PaxiExtension : IExtension
             try
             {
                 return Replica is { Replica: var replica }
-                    ? await new ReplicaAdmin(replica, StatusTimeout, cancellationToken).BootstrapAsync()
+                    ? await new ReplicaAdmin(replica, StatusTimeout, cancellationToken).BootstrapAsync(request)
                         .ConfigureAwait(false)
                     : new(BootstrapState.Waiting, WhyNotReady(null)!);
             }

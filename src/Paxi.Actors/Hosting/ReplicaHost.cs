@@ -115,6 +115,7 @@ internal sealed class ReplicaHost : IReplicaObserver
         HostAsksForVote = _plan.Decision.AsksForVote,
         AnnouncesMove = _plan.Decision.AnnouncesMove,
         HowToBootstrap = _store.IsVolatile ? null : _plan.Terms.HowToBootstrap,
+        HasSeedNodes = _plan.HasSeedNodes,
         ReplacesLostJournal = _plan.Decision.Step == StartStep.JoinOrFindFounders,
         Observer = this,
         Protocol = _protocol,

@@ -51,6 +51,9 @@ internal sealed record StartPlan(StartDecision Decision, ImmutableArray<ReplicaI
     /// <summary>Nodes that are asked only for addresses, because they may host no replica of this cluster.</summary>
     public ImmutableArray<Address> Seeds { get; init; } = [];
 
+    /// <inheritdoc cref="ReplicaStart.HasSeedNodes"/>
+    public bool HasSeedNodes { get; init; }
+
     public NodeSearch? Search { get; init; }
 
     /// <summary>Whether the replica may start without a vote, and must then neither hear a leader nor lead.</summary>

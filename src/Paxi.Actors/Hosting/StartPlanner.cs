@@ -39,6 +39,7 @@ internal sealed class StartPlanner
         var plan = new StartPlan(decision, stored?.Voters ?? _request.Settings.Ids)
         {
             Terms = _request.Terms,
+            HasSeedNodes = _request.Seeds is not null,
             HasJoined = _facts.Saved == SavedSettings.Joined,
             HasPlacement = stored is { HasPlacement: true },
             JoinWith = _facts.ListsCluster ? _request.JoinWith : _request.JoinWith.Add(_self.Id),

@@ -62,6 +62,9 @@ internal sealed record ReplicaStart
     /// </summary>
     internal string? HowToBootstrap { get; init; }
 
+    /// <summary>Whether other nodes can join through seed nodes, so that the settings may not list them all.</summary>
+    internal bool HasSeedNodes { get; init; }
+
     /// <summary>Whether a founder that finds its journal lost asks to be replaced, as one that joins does.</summary>
     internal bool ReplacesLostJournal { get; init; }
 

@@ -13,15 +13,15 @@ namespace Paxi.Node.Administration;
 internal static class BootstrapClient
 {
     /// <summary>For the replicas in <c>paxi.address</c>, with the credentials of those settings.</summary>
-    /// <inheritdoc cref="RunAsync(DiscoveryClient, TimeSpan, CancellationToken)"/>
+    /// <inheritdoc cref="RunAsync(DiscoveryClient, BootstrapRequest, TimeSpan, CancellationToken)"/>
     public static Task<BootstrapOutcome> RunAsync(
-        PaxiSettings settings, TimeSpan timeout, CancellationToken cancellation)
+        PaxiSettings settings, BootstrapRequest request, TimeSpan timeout, CancellationToken cancellation)
     {
         var addresses = string.Join(',', settings.Replicas.Select(static replica => replica.Remote));
         var contacts = Contact.ParseList(settings.Source, addresses, anySystem: true);
         var nodes = new DiscoveryClient(
             $"{settings.Source}:", contacts, AdminChannel.DefaultTimeout, MachineSettings.Of(settings));
-        return RunAsync(nodes, timeout, cancellation);
+        return RunAsync(nodes, request, timeout, cancellation);
     }
 
     /// <returns>Why the cluster of these replicas does not exist; null if it does.</returns>
@@ -29,7 +29,8 @@ internal static class BootstrapClient
     {
         try
         {
-            return await RunAsync(settings, timeout, cancellation) is { Exists: false } end ? end.Problem : null;
+            var end = await RunAsync(settings, BootstrapRequest.Instance, timeout, cancellation);
+            return end.Exists ? null : end.Problem;
         }
         catch (Exception fault) when (fault is DeniedException or ConfigurationException)
         {
@@ -41,9 +42,9 @@ internal static class BootstrapClient
     /// <exception cref="DeniedException">The nodes deny this caller.</exception>
     /// <exception cref="ConfigurationException">The addresses do not belong to replicas.</exception>
     public static async Task<BootstrapOutcome> RunAsync(
-        DiscoveryClient nodes, TimeSpan timeout, CancellationToken cancellation)
+        DiscoveryClient nodes, BootstrapRequest request, TimeSpan timeout, CancellationToken cancellation)
     {
-        var targets = nodes.ForEachAddress().Select(static node => new Target(node)).ToArray();
+        var targets = nodes.ForEachAddress().Select(node => new Target(node, request)).ToArray();
         try
         {
             return await BootstrapCall.RunAsync(() => AskInTurnAsync(targets, cancellation), timeout, cancellation);
@@ -75,7 +76,7 @@ internal static class BootstrapClient
     }
 
     /// <summary>One node. Its connection is kept between requests, because opening it starts an actor system.</summary>
-    private sealed class Target(DiscoveryClient node)
+    private sealed class Target(DiscoveryClient node, BootstrapRequest request)
     {
         private AdminChannel? _channel;
         private AdminConnection? _connection;
@@ -107,7 +108,7 @@ internal static class BootstrapClient
                 }
 
                 return await _connection.AskAsync<BootstrapAnswer>(
-                    AdminOperation.Bootstrap, arguments: null, AdminChannel.DefaultTimeout, cancellation);
+                    AdminOperation.Bootstrap, request, AdminChannel.DefaultTimeout, cancellation);
             }
             catch (AdminException fault)
             {

@@ -168,7 +168,7 @@ public sealed class JoinTests : IAsyncLifetime
     private async Task<PaxiExtension> BootstrapAsync()
     {
         var first = Start(0, listed: 1);
-        Assert.True(await first.BootstrapAsync(s_timeout));
+        Assert.True(await first.BootstrapSingleVoterAsync(s_timeout));
         return first;
     }
 

@@ -258,7 +258,7 @@ public sealed class EmbeddedSeedTests : IAsyncLifetime
     private async Task<PaxiClient> BootstrapAsync(ushort zone, int[] seeds, bool listsItself = false)
     {
         var paxi = PaxiExtension.Get(await StartAsync(zone, seeds, OptionsOf(zone, listsItself)));
-        Assert.True(await paxi.BootstrapAsync(s_timeout));
+        Assert.True(await paxi.BootstrapSingleVoterAsync(s_timeout));
         await paxi.WhenReadyAsync().WaitAsync(s_timeout);
         return paxi.Client;
     }

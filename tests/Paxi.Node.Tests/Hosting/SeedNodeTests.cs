@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Node.Administration;
 using Paxi.Node.Cli;
 using Paxi.Node.Hosting;
@@ -106,7 +107,8 @@ public sealed class SeedNodeTests : IAsyncLifetime
         Start(1, seeds: [1], shared);
         Start(2, seeds: [1], member);
         var founder = AtOption.Choose($"127.0.0.1:{_ports[1]}", null, null)!;
-        Assert.True((await BootstrapClient.RunAsync(founder, s_timeout, CancellationToken.None)).IsCreated);
+        var request = new BootstrapRequest { ConfirmsSingleVoter = true };
+        Assert.True((await BootstrapClient.RunAsync(founder, request, s_timeout, CancellationToken.None)).IsCreated);
         await UntilPrintedAsync(2, "votes:");
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Hosting;
@@ -87,7 +88,8 @@ internal sealed class TestCluster : IAsyncDisposable
     {
         var replica = await node.System.ActorSelection("/user/replica").ResolveOne(WaitTimeout);
         var outcome = await BootstrapCall.RunAsync(
-            new ReplicaAdmin(replica, WaitTimeout).BootstrapAsync, WaitTimeout, CancellationToken.None);
+            () => new ReplicaAdmin(replica, WaitTimeout).BootstrapAsync(BootstrapRequest.Instance), WaitTimeout,
+            CancellationToken.None);
         Assert.True(outcome.Exists, $"{outcome.Problem}\n{Console}");
     }
 

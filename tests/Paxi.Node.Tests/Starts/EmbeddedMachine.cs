@@ -86,10 +86,12 @@ internal sealed class EmbeddedMachine(ReplicaId id, string data) : Machine(id, d
 
     public override async Task<string?> WhyNotReadyAsync() => HasReplica ? await Extension.WhyNotReadyAsync() : null;
 
-    public override async Task<bool> BootstrapAsync(TimeSpan? timeout = null)
+    public override async Task<bool> BootstrapAsync(TimeSpan? timeout = null, bool confirmsSingleVoter = false)
     {
         await new Polling(Timeout) { GivesUp = () => HasEnded }.UntilAsync(() => HasReplica, $"{Id} starts");
-        return await Extension.BootstrapAsync(timeout ?? Timeout);
+        return confirmsSingleVoter
+            ? await Extension.BootstrapSingleVoterAsync(timeout ?? Timeout)
+            : await Extension.BootstrapAsync(timeout ?? Timeout);
     }
 
     public override Task PutAsync(string key, string value) => Extension.Client.SetAsync(key, value);

@@ -92,7 +92,8 @@ internal abstract class Machine(ReplicaId id, string data)
     /// <summary>Requests a new cluster at this machine.</summary>
     /// <returns>False if the cluster existed before.</returns>
     /// <exception cref="TimeoutException">The message says what is missing.</exception>
-    public abstract Task<bool> BootstrapAsync(TimeSpan? timeout = null);
+    /// <exception cref="InvalidOperationException">A lone founder needs the confirmation.</exception>
+    public abstract Task<bool> BootstrapAsync(TimeSpan? timeout = null, bool confirmsSingleVoter = false);
 
     public async Task<bool> VotesAsync() => await IsReadyAsync() && (await VotersAsync())?.Contains(id) == true;
 

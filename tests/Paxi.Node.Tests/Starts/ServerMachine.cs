@@ -44,7 +44,7 @@ internal sealed class ServerMachine(ReplicaId id, string data) : Machine(id, dat
         }
     }
 
-    public override async Task<bool> BootstrapAsync(TimeSpan? timeout = null)
+    public override async Task<bool> BootstrapAsync(TimeSpan? timeout = null, bool confirmsSingleVoter = false)
     {
         using var output = new MemoryStream();
         using var error = new StringWriter();
@@ -53,8 +53,14 @@ internal sealed class ServerMachine(ReplicaId id, string data) : Machine(id, dat
         {
             OpenCluster = static _ => throw new NotSupportedException(),
         };
+        string[] command = ["bootstrap", "--at", _rest.Authority, "--timeout", seconds, "--json"];
         var status = await PaxiCommandLine.RunAsync(
-            ["bootstrap", "--at", _rest.Authority, "--timeout", seconds, "--json"], context, CancellationToken.None);
+            confirmsSingleVoter ? [.. command, "--single-voter"] : command, context, CancellationToken.None);
+        if (status == 1 && $"{error}".Contains("--single-voter", StringComparison.Ordinal))
+        {
+            throw new InvalidOperationException($"{error}");
+        }
+
         if (status == 1 && $"{error}".Contains("in which it does not serve", StringComparison.Ordinal))
         {
             return false;

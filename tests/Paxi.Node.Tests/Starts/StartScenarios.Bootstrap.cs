@@ -101,6 +101,7 @@ public abstract partial class StartScenarios
         await StopAsync(all);
         await successor.StartAsync(setup);
         await UntilWaitingForRequestAsync(successor);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => successor.BootstrapAsync());
 
         await StartAsync(setup, seeds);
 
@@ -112,16 +113,22 @@ public abstract partial class StartScenarios
 
     [Theory]
     [InlineData(true)]
-    [ExtendedData(false)]
-    public async Task A_replica_that_lists_only_itself_waits_for_a_request(bool isSeedNode)
+    [InlineData(false)]
+    public async Task A_replica_that_lists_only_itself_needs_a_confirmation_only_with_seed_nodes(bool isSeedNode)
     {
         var only = Add(1);
         await only.StartAsync(new Setup { Listed = [only], Seeds = isSeedNode ? [only] : [] });
         await UntilWaitingForRequestAsync(only);
 
-        Assert.True(await only.BootstrapAsync());
+        if (isSeedNode)
+        {
+            await Assert.ThrowsAsync<InvalidOperationException>(() => only.BootstrapAsync());
+        }
+
+        Assert.True(await only.BootstrapAsync(confirmsSingleVoter: isSeedNode));
 
         await UntilVotingAsync(only);
+        Assert.False(await only.BootstrapAsync());
     }
 
     [Fact]
@@ -204,6 +211,7 @@ public abstract partial class StartScenarios
         await seed.WipeAsync();
         await seed.StartAsync(lone);
         await UntilWaitingForRequestAsync(seed);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => seed.BootstrapAsync());
 
         await RunMembersAsync();
         await UntilVotingAsync(seed);

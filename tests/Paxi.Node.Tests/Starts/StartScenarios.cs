@@ -60,7 +60,8 @@ public abstract partial class StartScenarios : IAsyncLifetime
     private protected async Task BootstrapAsync(Setup setup, params Machine[] machines)
     {
         await StartAsync(setup, machines);
-        Assert.True(await machines[0].BootstrapAsync());
+        var isAlone = machines.Length == 1 || setup.Seeds.Count == 1;
+        Assert.True(await machines[0].BootstrapAsync(confirmsSingleVoter: isAlone));
         await UntilVotingAsync(machines);
         await UntilVotersAsync(machines[0], machines);
         await machines[0].PutAsync(Key, Value);

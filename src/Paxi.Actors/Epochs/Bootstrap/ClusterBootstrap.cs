@@ -14,6 +14,10 @@ namespace Paxi.Actors.Epochs;
 // finds that vote and completes the same epoch, or gets no promise because that founder is already in the cluster.
 // So concurrent, interrupted and repeated requests create one cluster. BootstrapTests simulates these cases.
 //
+// A lone founder has nobody to ask. One lost disk makes it look new, although the members that have joined it may be a
+// quorum that cannot reach it yet. So its request must also state that the cluster is new. Settings that list one
+// replica and no seed nodes describe a cluster of that replica alone, and count as that statement.
+//
 // A founder may lose its disk during the creation, and be restarted to join. Its operator cannot know whether the
 // cluster exists, and the others cannot continue without it. So a founder that is to join, and knows of no cluster,
 // votes like the others, although it never proposes. The links accept only peers with the same list of voters, so a
@@ -38,6 +42,10 @@ internal sealed class ClusterBootstrap(
 
     private bool MayPropose => MayVote && Role == BootstrapRole.Proposer;
 
+    /// <summary>A replica that needs no request needs no statement either.</summary>
+    private bool IsLoneFounder =>
+        options is { HasSeedNodes: true, HowToBootstrap: not null } && state.Current.Voters.Length == 1;
+
     private BootstrapRole Role => state.FirstStart?.Role ?? BootstrapRole.None;
 
     private IEnumerable<ReplicaId> Missing => state.Current.Voters.Where(
@@ -60,7 +68,7 @@ internal sealed class ClusterBootstrap(
     }
 
     /// <summary>Call <see cref="EpochPlanner.Advance"/> afterwards, which begins the proposal.</summary>
-    public BootstrapAnswer OnRequest()
+    public BootstrapAnswer OnRequest(BootstrapRequest request)
     {
         if (!state.IsNew)
         {
@@ -79,6 +87,14 @@ internal sealed class ClusterBootstrap(
         {
             return new(BootstrapState.Waiting, $"{state.Self} was started to join a cluster, so it creates none. "
                 + "For a new cluster, ask an initial voter that was not started to join");
+        }
+
+        if (IsLoneFounder && !request.ConfirmsSingleVoter)
+        {
+            return new(BootstrapState.Unconfirmed, $"{state.Self} is the only initial voter, so it cannot know whether "
+                + "it had a cluster whose other members still run. If it had one, check its volume, or wait until a "
+                + "member calls it. If the cluster is new, run `paxi bootstrap --single-voter` or call "
+                + "PaxiExtension.BootstrapSingleVoterAsync once");
         }
 
         if (!journal.IsDurable)

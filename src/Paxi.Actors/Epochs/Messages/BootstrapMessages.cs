@@ -6,6 +6,9 @@ namespace Paxi.Actors.Epochs;
 internal sealed record BootstrapRequest : INoSerializationVerificationNeeded
 {
     public static readonly BootstrapRequest Instance = new();
+
+    /// <summary>Whether the operator states that the only initial voter has never been in a cluster.</summary>
+    public bool ConfirmsSingleVoter { get; init; }
 }
 
 /// <summary>The numbers go on the wire.</summary>
@@ -21,6 +24,9 @@ internal enum BootstrapState
 
     /// <summary>No replica sends this. The caller got no answer, so the request may have had an effect.</summary>
     Unanswered = 3,
+
+    /// <summary>The request has had no effect, and needs <see cref="BootstrapRequest.ConfirmsSingleVoter"/>.</summary>
+    Unconfirmed = 4,
 }
 
 /// <param name="Text">Describes the cluster if it exists, and otherwise what is missing.</param>

@@ -23,6 +23,9 @@ internal sealed record EpochOptions
     /// <inheritdoc cref="Replicas.ReplicaStart.HowToBootstrap"/>
     internal string? HowToBootstrap { get; init; }
 
+    /// <inheritdoc cref="Replicas.ReplicaStart.HasSeedNodes"/>
+    internal bool HasSeedNodes { get; init; }
+
     /// <summary>The highest <see cref="Epoch.Level"/> that this replica supports; 0 if its protocol has none.</summary>
     internal int SupportedLevel { get; init; }
 

@@ -17,6 +17,10 @@ internal static class BootstrapSubcommand
     {
         var (config, at, json) = (Inputs.Config(), AtOption.Create(), Inputs.Json());
         var timeout = Inputs.Timeout("how many seconds to wait for the initial voters (default: 60)");
+        var singleVoter = new Option<bool>("--single-voter")
+        {
+            Description = "state that the cluster is new, although only one initial voter can confirm it",
+        };
         var credentials = new CredentialOptions();
         var subcommand = new Subcommand(
             Name, HelpGroup.Run, "Create a cluster of running, empty replicas", $"paxi {Name}")
@@ -27,12 +31,14 @@ internal static class BootstrapSubcommand
                 "The initial voters are the seed nodes, the replicas of paxi.address, or those of "
                 + "paxi.initial-voters. The command waits until all of them are running and empty. "
                 + "If the cluster exists, it changes nothing.",
+                "A single initial voter with seed nodes cannot know whether it has lost its disk while other members "
+                + "still run, so it needs --single-voter. Never put that option into a script that may run again.",
                 "Run it once, on the machine of an initial voter. It needs the permission members. Never put it into "
                 + "the start command of a service: after a start without the volumes, it would create an empty store.",
                 "Exit status: 0 the cluster exists, 1 none was created, 3 unknown; the command can be repeated.",
             ],
         };
-        foreach (var option in (Option[])[config, at, timeout, json, .. credentials.All])
+        foreach (var option in (Option[])[config, at, timeout, singleVoter, json, .. credentials.All])
         {
             subcommand.Add(option);
         }
@@ -44,6 +50,7 @@ internal static class BootstrapSubcommand
                 var outcome = await RunAsync(
                     context, parsed.GetValue(at), parsed.GetValue(config),
                     credentials.Read(parsed, SettingsOverrides.None),
+                    new BootstrapRequest { ConfirmsSingleVoter = parsed.GetValue(singleVoter) },
                     parsed.GetValue(timeout) ?? BootstrapCall.DefaultTimeout, cancellation);
                 return Report(context, outcome, parsed.GetValue(json));
             }
@@ -57,13 +64,13 @@ internal static class BootstrapSubcommand
     }
 
     private static async Task<BootstrapOutcome> RunAsync(
-        CliContext context, string? at, string? config, SettingsOverrides credentials, TimeSpan timeout,
-        CancellationToken cancellation)
+        CliContext context, string? at, string? config, SettingsOverrides credentials, BootstrapRequest request,
+        TimeSpan timeout, CancellationToken cancellation)
     {
         if (await Files.LoadAsync(() => AtOption.Choose(at, config, context.At, null, credentials), cancellation)
             is { } nodes)
         {
-            return await BootstrapClient.RunAsync(nodes, timeout, cancellation);
+            return await BootstrapClient.RunAsync(nodes, request, timeout, cancellation);
         }
 
         if (config is null && !Path.Exists(PaxiSettings.DefaultFile))
@@ -75,8 +82,8 @@ internal static class BootstrapSubcommand
         var settings = await Files.LoadAsync(
             () => SettingsLoader.Load(config, credentials, anySystem: true), cancellation);
         return settings.IsNodeFile
-            ? await BootstrapClient.RunAsync(AtOption.ForNodeFile(settings, null), timeout, cancellation)
-            : await BootstrapClient.RunAsync(settings, timeout, cancellation);
+            ? await BootstrapClient.RunAsync(AtOption.ForNodeFile(settings, null), request, timeout, cancellation)
+            : await BootstrapClient.RunAsync(settings, request, timeout, cancellation);
     }
 
     private static int Report(CliContext context, BootstrapOutcome outcome, bool isJson)

@@ -27,7 +27,7 @@ public sealed class ClusterBootstrapTests : EpochComponentSpec
         HearNew(B);
         Hear(C);
 
-        Assert.Equal(BootstrapState.Waiting, Parts.Bootstrap.OnRequest().State);
+        Assert.Equal(BootstrapState.Waiting, Parts.Bootstrap.OnRequest(BootstrapRequest.Instance).State);
         Assert.Null(Parts.Bootstrap.Check());
     }
 
@@ -43,7 +43,7 @@ public sealed class ClusterBootstrapTests : EpochComponentSpec
         Assert.Single(Host.ToReplica);
         Assert.EndsWith("and ask once", LastDenial());
 
-        Assert.Equal(BootstrapState.Proposed, Parts.Bootstrap.OnRequest().State);
+        Assert.Equal(BootstrapState.Proposed, Parts.Bootstrap.OnRequest(BootstrapRequest.Instance).State);
         Assert.Equal(A, Parts.Bootstrap.Check());
     }
 }
