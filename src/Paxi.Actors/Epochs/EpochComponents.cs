@@ -51,6 +51,7 @@ internal sealed class EpochComponents
         var readiness = new ChangeReadiness(host, state, Journals, rules, probe, context.ExpectedVoters);
         Changer = new(host, state, options, InSync, rules, readiness, Losses, Proposer, Removal, Timeout);
         Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer, Heartbeats);
+        Joiners = new(host, state, options, quorumsOf, Peers, Changer);
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
 
         Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);
@@ -99,6 +100,8 @@ internal sealed class EpochComponents
     public MembershipChanger Changer { get; }
 
     public VoterReplacement Replacement { get; }
+
+    public WaitingJoiners Joiners { get; }
 
     public VoterEviction Eviction { get; }
 

@@ -114,6 +114,9 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
             case ChangeMembers change:
                 AdvanceIf(_parts.Changer.TryBegin(change, ReplyToSender()));
                 break;
+            case JoinRequest join:
+                AdvanceIf(_parts.Joiners.OnRequest(join, ReplyToSender()));
+                break;
             case ChangePlacement change:
                 AdvanceIf(_parts.Changer.TryBegin(change, ReplyToSender()));
                 break;
@@ -312,6 +315,8 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
             : [new(StatusKeys.Level, epoch.Level.ToString(CultureInfo.InvariantCulture))];
         var absent = string.Join(' ', ForeignPeers.NeverJoined(epoch));
         KeyValuePair<string, string>[] neverJoined = absent.Length > 0 ? [new(StatusKeys.NeverJoined, absent)] : [];
+        KeyValuePair<string, string>[] deferred =
+            _parts.Joiners.Report is { } report ? [new(StatusKeys.DeferredJoins, report)] : [];
         return new(KernelRoles.Epochs,
         [
             new(StatusKeys.Epoch, state.Number.ToString(CultureInfo.InvariantCulture)),
@@ -322,6 +327,7 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
             .. inSync,
             .. level,
             .. neverJoined,
+            .. deferred,
             new(StatusKeys.Synced, StatusValues.Of(state.IsSynced)),
             new(StatusKeys.Heard, string.Join(' ', epoch.Voters.Where(_parts.Heartbeats.WasHeardRecently))),
             new("missed", string.Join(' ', _parts.Liveness.Unreachable())),

@@ -113,6 +113,7 @@ internal sealed class ReplicaHost : IReplicaObserver
         HasFoundCluster = _plan.Reported is not null,
         Joins = _plan.Decision.AsksForVote,
         HostAsksForVote = _plan.Decision.AsksForVote,
+        ResumesReplacement = _plan.Decision.AsksForVote && Vote.HasLostJournal(),
         AnnouncesMove = _plan.Decision.AnnouncesMove,
         HowToBootstrap = _store.IsVolatile ? null : _plan.Terms.HowToBootstrap,
         HasSeedNodes = _plan.HasSeedNodes,

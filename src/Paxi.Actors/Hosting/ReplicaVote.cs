@@ -93,8 +93,10 @@ internal sealed class ReplicaVote(
             }
         }
 
+        var before = Settled(_epoch!);
         LogJoin();
-        await request.RunAsync(Newcomers, Lost, OnRefused, cancellation).ConfigureAwait(false);
+        await request.RunAsync(Newcomers, Lost, OnAnswer, cancellation).ConfigureAwait(false);
+        WarnOfTolerance(before);
         await ReportVoteAsync(request, cancellation).ConfigureAwait(false);
     }
 
@@ -106,6 +108,30 @@ internal sealed class ReplicaVote(
     {
         _whyNotJoined = $"{self} has no vote yet: {reason}";
         (isTransient ? log.Inform : log.Warn)(_whyNotJoined);
+    }
+
+    /// <summary>The record of the lost journal stays, so it counts only until this one has had a vote.</summary>
+    public bool HasLostJournal()
+    {
+        try
+        {
+            return EpochJournal.FindPast(store) is not null
+                && StartFacts.Read(store, self).State is JournalState.Empty or JournalState.Joining;
+        }
+        catch (JournalException)
+        {
+            // The replica reads the same record, and reports the damage.
+            return true;
+        }
+    }
+
+    private void OnAnswer(ChangeEnded refusal)
+    {
+        // The replica itself asks for the vote of a replacement, and that request is never deferred.
+        if (!refusal.IsDeferred || !_isReplacement)
+        {
+            OnRefused(refusal.Error!, isTransient: refusal.IsBusy);
+        }
     }
 
     private async Task ReportVoteAsync(VoteRequest request, CancellationToken cancellation)
@@ -122,7 +148,18 @@ internal sealed class ReplicaVote(
         log.Inform(_isReplacement
             ? $"{self} was a voter with another journal; it becomes a voter again when it has caught up"
             : $"{self} has no vote yet in {epoch}; asking for votes for {string.Join(", ", newcomers)}");
-        foreach (var warning in _isReplacement ? [] : JoinWarnings.For(protocol, settings, epoch, newcomers))
+    }
+
+    /// <summary>Only the completed join shows which other replicas the voters have added with this one.</summary>
+    private void WarnOfTolerance(Epoch before)
+    {
+        var epoch = _epoch!;
+        if (_isReplacement || !epoch.Voters.Contains(self))
+        {
+            return;
+        }
+
+        foreach (var warning in JoinWarnings.For(protocol, settings, before, [.. epoch.Voters.Except(before.Voters)]))
         {
             log.Warn(warning);
         }
@@ -157,21 +194,6 @@ internal sealed class ReplicaVote(
         if (_hadVote && !_epoch!.IsJoint && !_epoch.Voters.Contains(self))
         {
             _lost.TrySetResult();
-        }
-    }
-
-    /// <summary>The record of the lost journal stays, so it counts only until this one has had a vote.</summary>
-    private bool HasLostJournal()
-    {
-        try
-        {
-            return EpochJournal.FindPast(store) is not null
-                && StartFacts.Read(store, self).State is JournalState.Empty or JournalState.Joining;
-        }
-        catch (JournalException)
-        {
-            // The replica reads the same record, and reports the damage.
-            return true;
         }
     }
 }

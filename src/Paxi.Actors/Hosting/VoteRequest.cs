@@ -55,9 +55,9 @@ internal sealed class VoteRequest(
 
     /// <summary>Asks one voter after the other until the replica votes, or has gained and lost its vote.</summary>
     /// <param name="newcomers">The replicas that become voters together, including this one.</param>
-    /// <param name="refused">Gets each new reason of a refusal, and whether only another change is running.</param>
+    /// <param name="refused">Gets each refusal that has a new reason.</param>
     public async Task RunAsync(
-        Func<ReplicaId[]> newcomers, Task lost, Action<string, bool> refused, CancellationToken cancellation)
+        Func<ReplicaId[]> newcomers, Task lost, Action<ChangeEnded> refused, CancellationToken cancellation)
     {
         var lastError = "";
         for (var turn = 0; !HasVote(epoch(), self) && !lost.IsCompleted; turn++)
@@ -67,7 +67,8 @@ internal sealed class VoteRequest(
                 : null;
             if (answer is { Error: { } error } && error != lastError && !IsAddedDespite(answer))
             {
-                refused(lastError = error, answer.IsBusy);
+                lastError = error;
+                refused(answer);
             }
 
             await Task.Delay(s_pause, cancellation).ConfigureAwait(false);

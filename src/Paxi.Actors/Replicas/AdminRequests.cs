@@ -202,6 +202,11 @@ internal sealed class AdminRequests(
         {
             Refuse($"{start.Protocol.Name} cannot change its members");
         }
+        else if (change is ChangeMembers { Remove.Count: 0 } addition && IsFromOtherNode(actor.Sender))
+        {
+            // A joining replica asks from its own node. An operator's request comes through an endpoint of this one.
+            epochs.Forward(new JoinRequest(addition.Add));
+        }
         else
         {
             epochs.Forward(change);
@@ -209,6 +214,9 @@ internal sealed class AdminRequests(
 
         void Refuse(string reason) => actor.Sender.Tell(new ChangeEnded(EpochView.Of(epoch), reason));
     }
+
+    private bool IsFromOtherNode(IActorRef sender) =>
+        sender.Path.Address is { HasGlobalScope: true } address && !address.Equals(OwnAddress);
 
     private void ListKeys(KeysQuery query, ReplicaContext? roles, Epoch epoch)
     {

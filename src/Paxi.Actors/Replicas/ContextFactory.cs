@@ -42,7 +42,7 @@ internal sealed class ContextFactory(
             FirstStart = startup.FirstStart,
             Configured = start.Quorums.Members,
             HoldsBack = startup.Wait == StartupWait.ClusterIds,
-            AsksForVote = startup.AsksForVote && !start.HostAsksForVote,
+            AsksForVote = (startup.AsksForVote && !start.HostAsksForVote) || start.ResumesReplacement,
             ChangesMembers = start.Protocol.ChangesMembers,
         };
         return (context, links);

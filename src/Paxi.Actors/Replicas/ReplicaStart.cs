@@ -57,6 +57,12 @@ internal sealed record ReplicaStart
     internal bool HostAsksForVote { get; init; }
 
     /// <summary>
+    /// Whether an earlier start has begun to replace a voter. The replica then keeps asking as a replacement, which
+    /// unlike a join never waits for other replicas.
+    /// </summary>
+    internal bool ResumesReplacement { get; init; }
+
+    /// <summary>
     /// How the operator sends a <see cref="BootstrapRequest"/>, for messages. With null, empty replicas create their
     /// cluster without one, which is only for those that have nothing to lose or that all run in one process.
     /// </summary>

@@ -21,6 +21,13 @@ public sealed record ChangeEnded(EpochView Epoch, string? Error) : IControlMessa
     /// <summary>The start of <see cref="Error"/> while another change runs. It is part of the wire format.</summary>
     internal const string Busy = "the members are being changed already";
 
+    /// <summary>
+    /// The start of <see cref="Error"/> if a join would lower the fault tolerance. It is part of the wire format.
+    /// </summary>
+    internal const string Deferred = "a vote for";
+
+    internal bool IsDeferred => Error?.StartsWith(Deferred, StringComparison.Ordinal) == true;
+
     internal bool IsBusy => Error?.StartsWith(Busy, StringComparison.Ordinal) == true;
 
     /// <summary>Whether a running voter has found that the request would change nothing.</summary>

@@ -155,6 +155,10 @@ public abstract class QuorumSystem
     /// <summary>Whether both systems are known to apply the same rules.</summary>
     internal virtual bool HasRulesOf(QuorumSystem other) => false;
 
+    /// <summary>Null if that needs a search among more than <see cref="MaxSearchedMembers"/> members.</summary>
+    internal virtual SurvivedFailures? CountSurvivedFailures() =>
+        Members.Length > MaxSearchedMembers ? null : SurvivedFailures.Search(this);
+
     /// <summary>
     /// Describes a quorum that an added member invalidates, or a phase-1 and a phase-2 quorum without a common member.
     /// It returns null if there are none, and for more than <see cref="MaxSearchedMembers"/> members.

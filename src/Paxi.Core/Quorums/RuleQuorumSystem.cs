@@ -49,6 +49,8 @@ internal sealed class RuleQuorumSystem : QuorumSystem
     internal override bool HasRulesOf(QuorumSystem other) =>
         other is RuleQuorumSystem rules && Name == rules.Name && IsAutomatic == rules.IsAutomatic;
 
+    internal override SurvivedFailures? CountSurvivedFailures() => SurvivedFailures.Of(_grid, _phase1, _phase2);
+
     /// <summary>The constructor has checked the rules, unless they may be unsafe.</summary>
     internal override string? FindFault() => null;
 

@@ -28,6 +28,7 @@ internal static class StatusKeys
     public const string Synced = "synced";
     public const string Heard = "heard";
     public const string NeverJoined = "never_joined";
+    public const string DeferredJoins = "deferred_joins";
 
     // The gateway.
     public const string Leader = "leader";

@@ -62,7 +62,8 @@ internal static class StatusParser
         Level: epochs.Get<long>(StatusKeys.Level),
         IsSynced: epochs.IsSet(StatusKeys.Synced),
         Heard: epochs.List<ReplicaId>(StatusKeys.Heard),
-        NeverJoined: epochs.Ids(StatusKeys.NeverJoined));
+        NeverJoined: epochs.Ids(StatusKeys.NeverJoined),
+        DeferredJoins: epochs.Text(StatusKeys.DeferredJoins));
 
     private static GatewayStatus ParseGateway(Role gateway) => new(
         Leader: gateway.Get<ReplicaId>(StatusKeys.Leader),

@@ -26,9 +26,11 @@ internal sealed record LinksStatus(
 /// <param name="IsSynced">Whether the replica has copied the state that it needs to vote.</param>
 /// <param name="Heard">The voters whose membership heartbeats have arrived recently.</param>
 /// <param name="NeverJoined">The voters that have never taken part.</param>
+/// <param name="DeferredJoins">Says which joining replicas wait for others, and why; null if none does.</param>
 internal sealed record EpochStatus(
     long? Number, string? ClusterId, bool IsJoint, ImmutableArray<ReplicaId> Voters, ImmutableArray<ReplicaId> InSync,
-    long? Level, bool IsSynced, ImmutableArray<ReplicaId>? Heard, ImmutableArray<ReplicaId> NeverJoined);
+    long? Level, bool IsSynced, ImmutableArray<ReplicaId>? Heard, ImmutableArray<ReplicaId> NeverJoined,
+    string? DeferredJoins);
 
 /// <summary>The leader that a replica knows, and the figures of its requests and its store.</summary>
 /// <param name="WatchRevision">The revision that every watch which keeps up has read.</param>

@@ -18,11 +18,11 @@ namespace Paxi.Actors.Tests.Hosting;
 public sealed class JoinTests : IAsyncLifetime
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(90);
-    private static readonly ReplicaId[] s_ids = [new(1, 1), new(2, 1), new(2, 2)];
 
     private readonly string _data = Directory.CreateTempSubdirectory("paxi-join-").FullName;
-    private readonly int[] _ports = [.. FreePorts.Take(s_ids.Length)];
+    private readonly int[] _ports = [.. FreePorts.Take(4)];
     private readonly Dictionary<int, ActorSystem> _systems = [];
+    private ReplicaId[] _ids = [new(1, 1), new(2, 1), new(2, 2)];
     private string _algorithm = "paxos";
     private string _settings = "";
     private string _provider = "cluster";
@@ -76,7 +76,7 @@ public sealed class JoinTests : IAsyncLifetime
             (await InfoAsync()).Epoch is { IsJoint: false, Voters.Length: 3 } now && now.Number > before);
         await _systems[2].Terminate();
         await UntilAsync(async () =>
-            (await all[0].Replica!.Replica.Ask<ChangeEnded>(new ChangeMembers([], [s_ids[2]]), s_timeout)).Epoch
+            (await all[0].Replica!.Replica.Ask<ChangeEnded>(new ChangeMembers([], [_ids[2]]), s_timeout)).Epoch
                 is { Voters.Count: 2, Before.Count: 0 });
         await UntilAsync(async () => (await InfoAsync()).Epoch!.Members.Length == 2);
 
@@ -105,14 +105,31 @@ public sealed class JoinTests : IAsyncLifetime
         Assert.Equal("v", await joiner.Client.SetAsync("k", "w"));
 
         await UntilAsync(async () => (await InfoAsync()).Epoch is { IsJoint: false, Voters.Length: 2 });
-        Assert.True(await first.RemoveVoterAsync(s_ids[1]));
+        Assert.True(await first.RemoveVoterAsync(_ids[1]));
         await UntilAsync(async () => (await InfoAsync()).Epoch!.Members.Length == 1);
-        Assert.False(await first.RemoveVoterAsync(s_ids[1]));
-        await Assert.ThrowsAsync<InvalidOperationException>(() => first.RemoveVoterAsync(s_ids[0]));
+        Assert.False(await first.RemoveVoterAsync(_ids[1]));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => first.RemoveVoterAsync(_ids[0]));
         await _systems[1].Terminate();
         _settings = Wrong;
         var refusal = Assert.Throws<JournalException>(() => Start(1, listed: 2));
         Assert.Contains("cannot be opened with 7", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_single_replica_of_a_second_zone_serves_without_a_vote()
+    {
+        (_algorithm, _provider) = ("wpaxos", "remote");
+        _ids = [new(1, 1), new(1, 2), new(1, 3), new(2, 1)];
+        var voters = Enumerable.Range(0, 3).Select(index => Start(index, listed: 3, joins: false)).ToList();
+        await voters[0].BootstrapAsync(s_timeout);
+        await voters[0].Client.SetAsync("k", "first");
+
+        var joiner = Start(3, listed: 4);
+
+        await UntilWaitingAsync(joiner, "2 more in zone 2");
+        Assert.Equal("first", await joiner.Client.SetAsync("k", "second"));
+        await _systems[3].Terminate();
+        Assert.Equal("second", await voters[0].Client.SetAsync("k", "third"));
     }
 
     [Fact]
@@ -140,7 +157,7 @@ public sealed class JoinTests : IAsyncLifetime
         _ports[2] = FreePorts.Take(1)[0];
         var replacement = Start(2, listed: 3);
         await replacement.WhenReadyAsync().WaitAsync(s_timeout);
-        var (moved, system) = ((await InfoAsync()).Find(s_ids[2])!.Remote, _systems[2]);
+        var (moved, system) = ((await InfoAsync()).Find(_ids[2])!.Remote, _systems[2]);
         Assert.Equal(_ports[2], moved.Port);
 
         Directory.Move(original, Path.Combine(Directory.CreateDirectory($"{_data}/old").FullName, "2.2"));
@@ -149,7 +166,7 @@ public sealed class JoinTests : IAsyncLifetime
         await _systems[1].Terminate();
 
         Assert.Equal("before", await replacement.Client.SetAsync("k", "after"));
-        Assert.Equal(moved, (await InfoAsync()).Find(s_ids[2])!.Remote);
+        Assert.Equal(moved, (await InfoAsync()).Find(_ids[2])!.Remote);
     }
 
     private static Task UntilWaitingAsync(PaxiExtension paxi, string reason) =>
@@ -180,11 +197,11 @@ public sealed class JoinTests : IAsyncLifetime
               actor.provider = {{_provider}}
               coordinated-shutdown.run-by-actor-system-terminate = off
               cluster.seed-nodes = [{{AddressOf(0)}}]
-              cluster.roles = [{{string.Join(',', NodeRoles.Of(s_ids[index]).Select(HoconValues.Quote))}}]
+              cluster.roles = [{{string.Join(',', NodeRoles.Of(_ids[index]).Select(HoconValues.Quote))}}]
               cluster.downing-provider-class = ""
             }
             paxi {
-              address { {{string.Join(',', s_ids.Take(listed).Select((id, at) => $"\"{id}\" = {AddressOf(at)}"))}} }
+              address { {{string.Join(',', _ids.Take(listed).Select((id, at) => $"\"{id}\" = {AddressOf(at)}"))}} }
               data = {{HoconValues.Quote(_data)}}
               client.timeout = 90s
               {{_settings}}
@@ -198,7 +215,7 @@ public sealed class JoinTests : IAsyncLifetime
         var paxi = PaxiExtension.Get(system);
         paxi.StartReplica(new PaxiOptions
         {
-            Self = s_ids[index],
+            Self = _ids[index],
             Protocol = ProtocolList.Find(_algorithm),
             Joins = joins ?? (index > 0),
         });

@@ -48,6 +48,13 @@ internal static class StatusScreen
             context.Out.WriteLine($"\n{Styled.Wrap(context, $"{string.Join(' ', ids)}: {NoVote}")}");
         }
 
+        // A voter lists only the replicas that have asked it so far.
+        if (status.Replicas.Select(static replica => replica.Epoch.DeferredJoins).MaxBy(static text => text?.Length)
+            is { } deferred)
+        {
+            context.Out.WriteLine(Styled.Wrap(context, ValueText.Escape(deferred)));
+        }
+
         if (status.CanFinishUpgrade)
         {
             context.Out.WriteLine($"\n{Styled.Wrap(context, FinishUpgrade)}");
