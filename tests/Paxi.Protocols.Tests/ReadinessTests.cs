@@ -192,6 +192,59 @@ public sealed class ReadinessTests : IDisposable
             _cluster.StatusOf(s_last)!.Find("learner", progress));
     }
 
+    /// <summary>A replica whose clock stood still learns of its lag only from the writes that stay missing.</summary>
+    [Theory]
+    [InlineData("paxos", false)]
+    [InlineData("paxos", true)]
+    [InlineData("raft", false)]
+    [InlineData("raft", true)]
+    [InlineData("wpaxos", false)]
+    [InlineData("wpaxos", true)]
+    [Trait("Category", "swarm")]
+    public void A_paused_voter_is_not_ready_while_it_lacks_a_few_large_values(string algorithm, bool stopsClock)
+    {
+        Start(algorithm);
+        var system = _cluster.Node(s_last).System;
+        (stopsClock ? system.Suspend : (Action)system.Pause)();
+
+        // These messages wait at the paused replica, and say nothing of the later writes.
+        Run(1.5);
+        Cut(inbound: true, outbound: true);
+        for (var key = 0; key < 20; key++)
+        {
+            Write(s_first, $"key{key}", bytes: 100_000);
+        }
+
+        Run(3);
+        _cluster.Network.Options = _cluster.Network.Options with { Bandwidth = 1_500_000 };
+        Cut(inbound: false, outbound: false);
+        system.Resume();
+        Run(stopsClock ? 4 : 1.5);
+        Assert.Equal(ProblemKind.CatchingUp, ProblemOf(s_last)?.Kind);
+
+        UntilReady(s_last);
+        var progress = algorithm == "wpaxos" ? "objects" : "executed";
+        Assert.Equal(
+            _cluster.StatusOf(s_first)!.Find("learner", progress) ?? "not reported",
+            _cluster.StatusOf(s_last)!.Find("learner", progress));
+    }
+
+    [Theory]
+    [MemberData(nameof(Recommended))]
+    [Trait("Category", "swarm")]
+    public void Replicas_stay_ready_under_steady_writes_although_messages_are_lost(string algorithm)
+    {
+        Start(algorithm);
+        var client = _cluster.AddClient([s_first]);
+        var count = 0;
+        Throughout(10, () =>
+        {
+            client.Send(new Set($"key{count % 3}", new byte[1000]), static _ => { });
+            _cluster.Network.Link(s_first, s_last).IsCut = ++count % 20 == 0;
+            Assert.All(_cluster.Replicas, id => Assert.NotEqual(ProblemKind.CatchingUp, ProblemOf(id)?.Kind));
+        }, step: 0.02);
+    }
+
     [Theory]
     [MemberData(nameof(All))]
     [Trait("Category", "swarm")]

@@ -41,7 +41,7 @@ internal sealed class KeyChangePages(ReplicaId self, long start, QuorumContact c
         }
 
         // The answer has no slot, so that field carries WatchHold.CutOffRanges.
-        var cutOff = held.Read.Ranges.Skip(1).Count(contact.IsCutOff);
+        var cutOff = held.Read.Ranges.Skip(1).Count(contact.IsStale);
         return new ClientReplies(held.Batch.Session, self, cutOff, Ballot.Zero, 0, 1, results.ToBlocks()[0].Results);
     }
 

@@ -36,9 +36,16 @@ internal sealed class PeerContacts(
     /// <summary>How often the links look for peers that need a keepalive.</summary>
     public static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly Dictionary<ReplicaId, Peer> _peers = [];
+    /// <summary>Stamps are rarer than this within the allowed lag, unless a peer keeps asking for answers.</summary>
+    private const int MaxRecentStamps = 64;
 
-    public TimeSpan Timeout { get; } = TimeSpan.FromSeconds(Math.Max(3, 3 * electionTimeout.TotalSeconds));
+    private readonly Dictionary<ReplicaId, Peer> _peers = [];
+    private readonly TimeSpan _maxLag = QuorumContact.MaxLag(electionTimeout);
+
+    /// <summary>Until then, stamps may come from the backlog of a time in which this replica heard nobody.</summary>
+    private TimeSpan _backlogUntil = TimeSpan.MinValue;
+
+    public TimeSpan Timeout { get; } = QuorumContact.MaxSilence(electionTimeout);
 
     /// <summary>A peer whose envelopes are queued on a saturated link is not silent.</summary>
     public LinkSaturation Saturation { get; set; } = new();
@@ -57,11 +64,13 @@ internal sealed class PeerContacts(
     public IEnumerable<ReplicaId> WithoutKeys(ReplicaId self, IEnumerable<ReplicaId> voters) =>
         voters.Where(id => id == self ? published.OwnsNoKeys : PeerOf(id).OwnsNoKeys);
 
-    /// <summary>Whether this replica lacks slots that the peer had executed when their contact began.</summary>
-    /// <remarks>Later slots do not count, because under load a replica is always a little behind.</remarks>
-    public bool IsBehind(ReplicaId id, TimeSpan now) => Hears(id, now) && PeerOf(id).FirstHashes?.Any(first =>
-        first.Kind == HashKind.Latest
-        && logs.All.Any(log => log.Name == first.Log && log.Hash.Latest.Slot < first.Hash.Slot)) == true;
+    /// <summary>
+    /// Whether this replica lacks slots that the peer had executed when their contact began, or that it reported more
+    /// than <see cref="QuorumContact.MaxLag"/> ago.
+    /// </summary>
+    public bool IsBehind(ReplicaId id, TimeSpan now) => Hears(id, now) && PeerOf(id).DueHashes?.Any(due =>
+        due.Kind == HashKind.Latest
+        && logs.All.Any(log => log.Name == due.Log && log.Hash.Latest.Slot < due.Hash.Slot)) == true;
 
     /// <summary>Updates the <see cref="QuorumContact"/>. A replica without a vote is sent no decisions.</summary>
     public void Publish(ReplicaId self, IReadOnlyList<ReplicaId> voters, TimeSpan now)
@@ -70,6 +79,7 @@ internal sealed class PeerContacts(
         published.Update(isVoter
             ? [.. voters.Where(id => id == self || (StateOf(id, now) == ContactState.Connected && !IsBehind(id, now)))]
             : []);
+        published.LacksSlots = voters.Any(id => id != self && IsBehind(id, now));
         published.Missing = isVoter ? [.. voters.Where(id => id != self && HasFailed(id))] : [];
 
         bool HasFailed(ReplicaId id) => StateOf(id, now) is not (ContactState.Connected or ContactState.Awaited);
@@ -101,7 +111,13 @@ internal sealed class PeerContacts(
     public bool OnAccepted(ReplicaId from, EnvelopeStamp? stamp, TimeSpan now)
     {
         var (peer, isNew) = (PeerOf(from), !Hears(from, now));
-        (peer.Since, peer.FirstHashes) = (now, (isNew ? null : peer.FirstHashes) ?? stamp?.Hashes);
+        if (isNew)
+        {
+            BeginContact(peer, now);
+        }
+
+        peer.Since = now;
+        FollowHashes(peer, stamp, now);
         if (stamp is not null)
         {
             // A stamp that does not know the current run refers to the process before a restart.
@@ -123,6 +139,37 @@ internal sealed class PeerContacts(
         (peer.Contact, peer.Since) = (ContactState.Mismatched, now);
     }
 
+    private void BeginContact(Peer peer, TimeSpan now)
+    {
+        if (peer.DueHashes is not null && !HearsAnyPeer(now))
+        {
+            _backlogUntil = now + _maxLag;
+        }
+
+        peer.DueHashes = null;
+        peer.RecentHashes.Clear();
+    }
+
+    private bool HearsAnyPeer(TimeSpan now) => _peers.Keys.Any(id => Hears(id, now));
+
+    private void FollowHashes(Peer peer, EnvelopeStamp? stamp, TimeSpan now)
+    {
+        if (peer.DueHashes is null)
+        {
+            peer.DueHashes = stamp?.Hashes;
+        }
+        else if (stamp is { Hashes.Count: > 0 } && peer.RecentHashes.Count < MaxRecentStamps)
+        {
+            // The first stamp of a backlog is old, so those that follow it get only the time to execute a few slots.
+            peer.RecentHashes.Enqueue((stamp.Hashes, now + (now < _backlogUntil ? _maxLag / 8 : _maxLag)));
+        }
+
+        while (peer.RecentHashes.TryPeek(out var oldest) && oldest.DueAt <= now)
+        {
+            peer.DueHashes = peer.RecentHashes.Dequeue().Hashes;
+        }
+    }
+
     private Peer PeerOf(ReplicaId id) => _peers.TryGetValue(id, out var peer) ? peer : _peers[id] = new Peer();
 
     private sealed class Peer
@@ -138,7 +185,10 @@ internal sealed class PeerContacts(
         /// <summary>The value in its last stamp.</summary>
         public bool OwnsNoKeys { get; set; }
 
-        /// <summary>The hashes in its first stamp since it was last silent.</summary>
-        public IReadOnlyList<StampedHash>? FirstHashes { get; set; }
+        /// <summary>The hashes of the slots that this replica should have by now; null until the first stamp.</summary>
+        public IReadOnlyList<StampedHash>? DueHashes { get; set; }
+
+        /// <summary>The hashes in its later stamps.</summary>
+        public Queue<(IReadOnlyList<StampedHash> Hashes, TimeSpan DueAt)> RecentHashes { get; } = new();
     }
 }

@@ -31,7 +31,7 @@ internal sealed class ApiEndpoint
         _limits = hasTotalOrder ? EntryLimits.Extended : EntryLimits.Base;
         (_reads, _writes) = (times.SeriesOf("rest", "read"), times.SeriesOf("rest", "write"));
         IDetachedLocks detached = hasTotalOrder ? new DetachedLeaseLocks(store) : new DetachedKeyLocks(store);
-        var reads = new ReadRoutes(store, readMode, range => Contact.IsCutOff(range));
+        var reads = new ReadRoutes(store, readMode, range => Contact.IsStale(range));
         var writes = new WriteRoutes(store, detached, hasTotalOrder);
         var locks = new LockRoutes(store, detached, hasTotalOrder, stopping);
         var watch = new WatchRoute(store, hasTotalOrder, clusterId, stopping);

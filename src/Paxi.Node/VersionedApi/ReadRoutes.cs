@@ -8,8 +8,8 @@ using Paxi.Node.HttpCommon;
 namespace Paxi.Node.VersionedApi;
 
 /// <summary>Reads a key or a prefix. A read is linearizable unless the request accepts a stale result.</summary>
-/// <param name="isCutOff">Whether this replica reaches no quorum for some key of a range.</param>
-internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<KeyRange, bool> isCutOff)
+/// <param name="mayBeStale">Whether this replica is behind, or reaches no quorum for some key of a range.</param>
+internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<KeyRange, bool> mayBeStale)
 {
     private const int DefaultLimit = 1000;
 
@@ -99,7 +99,7 @@ internal sealed class ReadRoutes(StoreClient store, ReadMode clusterMode, Func<K
 
     private void MarkIfStale(ApiRequest request, Scan scan)
     {
-        if (scan.Mode == ReadMode.Any && isCutOff(scan.Range))
+        if (scan.Mode == ReadMode.Any && mayBeStale(scan.Range))
         {
             request.Context.Response.Headers["Paxi-Stale"] = "true";
         }

@@ -48,6 +48,10 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// </summary>
     public bool HasCompared { get; private set; }
 
+    /// <summary>Whether a comparison runs, or is wanted with a peer that answers.</summary>
+    public bool IsComparing => _running is not null
+        || Array.Exists(_peers, static peer => peer is { IsWanted: true, IsReachable: true, HasFailed: false });
+
     /// <summary>
     /// Whether the peers' recovered votes need no longer be waited for. After a restart of all replicas, a write may
     /// exist only in such a vote until it is decided again. A peer that has caught up has already waited for them.

@@ -20,8 +20,11 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
     /// <summary>The number of requests since the start.</summary>
     public long Requests { get; private set; }
 
-    /// <summary>How long an announcement may take from the decision to this replica.</summary>
-    private TimeSpan Margin => options.AnnounceDelay + options.HeartbeatInterval + options.ElectionTimeout;
+    private TimeSpan Margin => options.AnnouncementTransit;
+
+    /// <summary>Whether every reachable peer has listed what this replica may have missed before that time.</summary>
+    public bool AreListedUpTo(TimeSpan time, Func<ReplicaId, bool> isReachable) =>
+        Array.TrueForAll(_peers, peer => !peer.HasAnnounced || !isReachable(peer.Id) || peer.HasListedUpTo(time));
 
     public void Start(TimeSpan now) => Array.ForEach(_peers, peer => peer.CoveredUpTo = now);
 
@@ -208,6 +211,17 @@ internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, C
         public Request? Asked { get; set; }
 
         public TimeSpan Timeout { get; set; }
+
+        public bool HasListedUpTo(TimeSpan time)
+        {
+            // Only an announcement that follows the backlog shows whether there is a gap.
+            if (CoveredUpTo < time || CoveredUpTo < BacklogUntil)
+            {
+                return false;
+            }
+
+            return IsEqual || !(Open?.Since < time || Asked?.Gap.Since < time);
+        }
 
         public void Add(Gap gap) => Open = Open is { } open
             ? new Gap(open.Owners.Union(gap.Owners), open.Since < gap.Since ? open.Since : gap.Since)

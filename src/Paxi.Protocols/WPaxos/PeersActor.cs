@@ -23,6 +23,7 @@ internal sealed class PeersActor : RoleActor
     private readonly ComparisonSchedule _comparisons;
     private readonly GapRepair _gaps;
     private readonly HeartbeatPace _pace;
+    private readonly OwnAbsence _absence;
 
     /// <summary>Whether the suspicions of the last epoch apply, so that no write waits for a failed zone.</summary>
     private readonly bool _isResumed;
@@ -50,6 +51,8 @@ internal sealed class PeersActor : RoleActor
             ? retained!.Peers
             : [.. context.Members.Select(id => id == context.Self ? null : new Peer(id))];
         _pace = new HeartbeatPace(options);
+        _absence = retained?.Absence ?? new OwnAbsence(options);
+        _absence.IgnoreUpTo(Now);
         _hasCaughtUp = TableKnown.HadCaughtUp(context);
         _hasQuorumWrites = _hasCaughtUp && retained is not { IsComplete: false };
         _continuesRepairs = _isResumed && _hasQuorumWrites && AreRecentSlotsEnough(context, retained!.Epoch);
@@ -62,6 +65,11 @@ internal sealed class PeersActor : RoleActor
 
             // Heartbeats with empty tables would look equal, and hide for how long the tables have differed.
             _ownTable = retained!.Own with { Dropped = 0 };
+        }
+        else if (retained?.Own.Lag == Lag.NotReady)
+        {
+            // The new learner must find the missing writes again.
+            _absence.BeginReturn(Now);
         }
     }
 
@@ -127,7 +135,8 @@ internal sealed class PeersActor : RoleActor
     protected override void PostStop() =>
         RetainedTables.Keep(
             _context,
-            new RetainedState(_context.Epoch.Number, _peers, _hasQuorumWrites, _comparisons, _gaps, _ownTable));
+            new RetainedState(
+                _context.Epoch.Number, _peers, _hasQuorumWrites, _comparisons, _gaps, _absence, _ownTable));
 
     private void OnStarted()
     {
@@ -148,6 +157,7 @@ internal sealed class PeersActor : RoleActor
             _gaps.Start(Now);
         }
 
+        PublishLag();
         _pace.OnActivity(Now);
         _context.Role(WPaxosRoles.Owners).Tell(AnnounceDue.Instance, Self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, _options.HeartbeatInterval);
@@ -173,8 +183,9 @@ internal sealed class PeersActor : RoleActor
 
         SendPacedHeartbeat();
         ScheduleDeadline();
-        _gaps.OnTick(id => Find(id)!.IsReachable, Now);
+        _gaps.OnTick(IsReachable, Now);
         _comparisons.Continue(Now);
+        _absence.OnTick(time => _gaps.AreListedUpTo(time, IsReachable) && !_comparisons.IsComparing, Now);
 
         // The answer is for the next heartbeat, so that a busy learner never delays one.
         AskLearner();
@@ -244,8 +255,17 @@ internal sealed class PeersActor : RoleActor
         ContinueComparing();
     }
 
-    private void AskLearner() => _context.Role(WPaxosRoles.Learner)
-        .Tell(new TableQuery(_comparisons.HasCompared, _comparisons.HavePeersSettled(Now), _reached), Self);
+    private void AskLearner()
+    {
+        var query = new TableQuery(_comparisons.HasCompared, _comparisons.HavePeersSettled(Now), _reached)
+        {
+            IsReturning = _absence.IsReturning,
+            Silent = [.. _peers.OfType<Peer>().Where(IsSilent).Select(static peer => (peer.Id, peer.HeardAt))],
+        };
+        _context.Role(WPaxosRoles.Learner).Tell(query, Self);
+    }
+
+    private void PublishLag() => _context.Contact.LacksKeys = IsCatchingUp() || _ownTable.Lag != Lag.None;
 
     private void OnTableKnown(TableKnown known)
     {
@@ -261,6 +281,7 @@ internal sealed class PeersActor : RoleActor
 
         (_ownTable, _hasCaughtUp) = (known, known.HasCaughtUp);
         _hasQuorumWrites = known.HasCaughtUp && (_hasQuorumWrites || HasWritesOfQuorum(known));
+        PublishLag();
     }
 
     private bool HasWritesOfQuorum(TableKnown known)
@@ -317,6 +338,7 @@ internal sealed class PeersActor : RoleActor
         var groups = _context.KeyQuorums.Groups;
         var servedGroups = groups.Count(group => group.Quorums.IsPhase2Quorum(reached));
         (_hearsQuorum, _reached) = (servedGroups == groups.Length, reached);
+        ObserveAbsence(hasQuorum: servedGroups > 0);
         var canVote = CanVote;
         var full = new PeerHeartbeat(_context.Self, _ownTable.Objects, _ownTable.Digest);
         IWireMessage heartbeat = reached == VoteSet.All(_peers.Length) ? full : new PartialHeartbeat(full, reached);
@@ -337,6 +359,19 @@ internal sealed class PeersActor : RoleActor
             }
         }
     }
+
+    private void ObserveAbsence(bool hasQuorum)
+    {
+        if (!_hasCaughtUp)
+        {
+            _absence.IgnoreUpTo(Now);
+        }
+
+        _absence.OnHeartbeat(hasQuorum, Now);
+        PublishLag();
+    }
+
+    private bool IsReachable(ReplicaId id) => Find(id)!.IsReachable;
 
     private TimeSpan Silence(Peer peer) =>
         Now - _context.Saturation.TimeoutStart(peer.HeardAt + peer.Deferral, peer.Id);
@@ -402,8 +437,8 @@ internal sealed class PeersActor : RoleActor
             return false;
         }
 
-        // The replica serves no watches yet, or copies many keys that it has missed.
-        if (!_hasCaughtUp || _ownTable.IsFarBehind)
+        // The replica serves no watches yet, or lacks writes that it has missed.
+        if (!_hasCaughtUp || _absence.IsReturning || _ownTable.Lag == Lag.NotReady)
         {
             return true;
         }
@@ -422,7 +457,8 @@ internal sealed class PeersActor : RoleActor
         ("refused", _refused));
 
     private sealed record RetainedState(
-        long Epoch, Peer?[] Peers, bool IsComplete, ComparisonSchedule Comparisons, GapRepair Gaps, TableKnown Own);
+        long Epoch, Peer?[] Peers, bool IsComplete, ComparisonSchedule Comparisons, GapRepair Gaps, OwnAbsence Absence,
+        TableKnown Own);
 
     private sealed class Peer(ReplicaId id)
     {

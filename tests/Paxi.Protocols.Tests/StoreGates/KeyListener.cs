@@ -33,6 +33,9 @@ internal sealed class KeyListener
 
     public bool HasBegun => _cursor.HasStarted;
 
+    /// <summary>Whether the replica has marked the last page as stale.</summary>
+    public bool IsStale { get; private set; }
+
     public Reply? Failure { get; private set; }
 
     private void Continue()
@@ -51,6 +54,7 @@ internal sealed class KeyListener
                 return;
             }
 
+            IsStale = command is ReadChanges ? WatchHold.CutOffRanges(reply) > 0 : IsStale;
             var batch = _cursor.Take(reply) ?? new WatchBatch([], 0);
             Replicas.UnionWith(reply.Outcome == Outcome.Done ? [reply.Leader] : []);
             Heard.AddRange(batch.HasGap ? ["gap"] : batch.Changes.Select(static change =>

@@ -100,6 +100,56 @@ public sealed class RepairTests
     }
 
     [Theory]
+    [InlineData(1)]
+    [InlineData(10)]
+    public void A_write_that_is_lost_while_the_clock_stands_still_arrives_soon_after_it(double seconds)
+    {
+        using var store = new StoreCluster("wpaxos", s_threeZones);
+        Put(store, "old");
+        using var traffic = new Traffic(store, "2.1");
+        store.Cluster.Node(s_last).System.Suspend();
+        store.SetCut(static replica => replica == s_last, true);
+        Put(store, "new");
+        store.Advance(seconds);
+        store.SetCut(static replica => replica == s_last, false);
+        store.Cluster.Node(s_last).Resume();
+        store.Advance(0.6);
+        Assert.Equal("new", ValueAtLast(store));
+    }
+
+    /// <summary>With fz = 0, the peers may have missed the writes of this replica's zone too.</summary>
+    [Theory]
+    [InlineData("grid.fz = 1", "catching up: tables")]
+    [InlineData("grid.fz = 0", null)]
+    public void A_replica_that_lacks_one_write_for_long_says_so(string settings, string? health)
+    {
+        var sendsStates = true;
+        using var store = new StoreCluster(
+            Dropping((_, message) => message is ObjectState or BulkStates && !sendsStates),
+            s_threeZones with { Settings = settings });
+        Put(store, "old");
+        using var traffic = new Traffic(store, "2.1");
+        var watcher = new KeyListener(store, KeyRange.All, replicas: ["3.1"]);
+        sendsStates = false;
+        store.SetCut(static replica => replica == s_last, true);
+        Put(store, "new");
+        store.Advance(0.2);
+        store.SetCut(static replica => replica == s_last, false);
+        store.Advance(1);
+        Assert.Equal((false, null), Reported());
+
+        store.Advance(2.5);
+        Assert.Equal((true, health), Reported());
+
+        sendsStates = true;
+        store.Advance(2);
+        Assert.Equal((false, null), Reported());
+
+        (bool, string?) Reported() =>
+            (watcher.IsStale, store.Cluster.StatusOf(s_last)!.WhyNotReady(needsLeader: false));
+    }
+
+    [Theory]
     [InlineData("crashes")]
     [InlineData("restarts")]
     [InlineData("stays out of reach")]

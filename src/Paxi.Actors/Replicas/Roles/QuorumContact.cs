@@ -22,6 +22,26 @@ internal sealed class QuorumContact
     /// <summary>False unless a role reports otherwise. The links tell the peers, for their health checks.</summary>
     public bool OwnsNoKeys { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>Whether the links have found that the log lacks slots which a peer executed a while ago.</summary>
+    public bool LacksSlots { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>The same for a protocol with one log for each key, where a role reports it.</summary>
+    public bool LacksKeys { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>
+    /// How long a replica may lack a write that it knows of before it counts as behind. Under load a replica always
+    /// lacks the last writes, and a repair needs a few round trips.
+    /// </summary>
+    public static TimeSpan MaxLag(TimeSpan electionTimeout) =>
+        TimeSpan.FromSeconds(Math.Max(2, 2 * electionTimeout.TotalSeconds));
+
+    /// <summary>How long a silence lasts before the replica counts as cut off.</summary>
+    public static TimeSpan MaxSilence(TimeSpan electionTimeout) =>
+        TimeSpan.FromSeconds(Math.Max(3, 3 * electionTimeout.TotalSeconds));
+
+    /// <summary>Whether the local copy of the range may lack older writes than those that are in transit.</summary>
+    public bool IsStale(KeyRange range) => LacksSlots || LacksKeys || IsCutOff(range);
+
     public void OnEpoch(KeyQuorums quorums) => _quorums = quorums;
 
     /// <param name="reached">This replica, and the connected voters that it has caught up with.</param>

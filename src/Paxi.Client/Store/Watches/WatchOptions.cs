@@ -52,7 +52,7 @@ public sealed record WatchBatch(IReadOnlyList<KeyChange> Changes, long Revision)
     public bool HasGap { get; init; }
 
     /// <summary>
-    /// Whether the watch may be missing changes: its replica reaches no quorum for some key of the range, or the watch
+    /// Whether the watch may be missing changes: its replica is behind or has no quorum for some key, or the watch
     /// has had no answer for 3 seconds. The watch continues, and catches up when the outage ends. Set
     /// <see cref="WatchOptions.ProgressInterval"/> to get this while no change arrives.
     /// </summary>

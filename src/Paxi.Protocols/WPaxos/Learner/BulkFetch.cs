@@ -41,8 +41,8 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
     /// <summary>The number of objects that were dropped because their source was lost.</summary>
     public long Dropped { get; private set; }
 
-    /// <summary>The objects that were queued here since the copy began.</summary>
-    public MissedObjects Missed { get; } = new(context);
+    /// <summary>The objects that are wanted, here or singly.</summary>
+    public MissedObjects Missed { get; } = new(context, options);
 
     /// <summary>Whether the object is still being fetched, in bulk or singly.</summary>
     public bool Wants(ObjectKey key) => fetch.Wants(key) || _sources.Exists(source => source.Slots.ContainsKey(key));
@@ -58,6 +58,7 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
 
         foreach (var place in places)
         {
+            Missed.Add(place, peer, isListed: true, now);
             if (areFew || fetch.Wants(place.Object))
             {
                 fetch.Want(place.Object, place.Slot, peer, now);
@@ -65,7 +66,7 @@ internal sealed class BulkFetch(ReplicaContext context, WPaxosOptions options, L
             else if (!IsExpected(place))
             {
                 source.Add(place);
-                Missed.Add(place);
+                Missed.OnQueuedInBulk(place);
             }
         }
     }

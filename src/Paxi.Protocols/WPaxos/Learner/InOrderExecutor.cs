@@ -79,7 +79,7 @@ internal sealed class InOrderExecutor(
         {
             // If the queue is full, the fetched state must include this slot too.
             var isQueued = _waiting.TryAdd(place, proposal, isOwn);
-            catchUp.Fetch(place.Object, place.Slot - (isQueued ? 1 : 0), place.Ballot.Owner, isUrgent: false);
+            catchUp.Fetch(place with { Slot = place.Slot - (isQueued ? 1 : 0) }, place.Ballot.Owner, isUrgent: false);
         }
     }
 

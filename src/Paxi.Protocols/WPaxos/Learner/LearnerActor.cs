@@ -92,7 +92,7 @@ internal sealed class LearnerActor : RoleActor
         _comparer = new TableComparer(context, options, _table, bulk, clock);
         _recent = RetainedTables.Take<RecentObjects>(context) is { } recent && RetainedTables.QuorumsRemain(context)
             ? recent
-            : new RecentObjects(context, _table);
+            : new RecentObjects(context, options, _table);
         var recovered = new RecoveredVotes(context, options, _table);
         _ties = new Ties(context, options, _table, this, clock);
         _receipts = retained?.Receipts ?? new Receipts();
@@ -195,6 +195,7 @@ internal sealed class LearnerActor : RoleActor
             case TableQuery query:
                 // The peers role asks with each heartbeat, so its query also serves as the timer for these.
                 _readiness.Update(query, Now);
+                _recent.OnSilent(query.Silent, Now);
                 _checkpointer.RewriteIfDue(Now);
                 _countdowns.SaveIfDue(Now);
                 _backups.Expire(Now);

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -31,7 +30,7 @@ internal sealed class LearnerCatchUp(
         {
             if (place.Slot > table.Executed(place.Object))
             {
-                Fetch(place.Object, place.Slot, missing.Peer, isUrgent: missing.IsWaitedFor);
+                Fetch(place, missing.Peer, isUrgent: missing.IsWaitedFor);
             }
         }
 
@@ -48,9 +47,10 @@ internal sealed class LearnerCatchUp(
     }
 
     /// <summary>Schedules a fetch. Unless it is urgent, slots that are in transit first get time to arrive.</summary>
-    public void Fetch(ObjectKey key, long slot, ReplicaId peer, bool isUrgent)
+    public void Fetch(Place place, ReplicaId peer, bool isUrgent)
     {
-        fetch.Want(key, slot, peer, isUrgent ? Now : Now + options.RetransmitInterval);
+        fetch.Want(place.Object, place.Slot, peer, isUrgent ? Now : Now + options.RetransmitInterval);
+        bulk.Missed.Add(place, peer, isListed: isUrgent, Now);
         StartTimer();
     }
 
@@ -67,7 +67,11 @@ internal sealed class LearnerCatchUp(
         StartTimer();
     }
 
-    public void OnExecuted(Place place) => fetch.Reached(place.Object, place.Slot);
+    public void OnExecuted(Place place, TimeSpan now)
+    {
+        fetch.Reached(place.Object, place.Slot);
+        bulk.Missed.OnExecuted(place, now);
+    }
 
     public void OnArrived(ObjectState state) => fetch.Measure(state, Now);
 

@@ -12,6 +12,7 @@ internal sealed class LearnerReadiness(
 {
     /// <summary>Set when a full bulk request of objects is missing, and cleared when all have arrived.</summary>
     private bool _isFarBehind;
+    private Lag _lag;
 
     public bool HasCaughtUp { get; set => changes.HasCaughtUp = field = value; }
 
@@ -46,9 +47,10 @@ internal sealed class LearnerReadiness(
         _isFarBehind = bulk.Count >= BulkFetch.MaxPerRequest || (_isFarBehind && isCopying);
         if (!isCopying)
         {
-            bulk.Missed.Clear();
+            bulk.Missed.OnCopyEnded();
         }
 
+        _lag = bulk.Missed.Measure(query, bulk.Wants, now);
         if (context.Quorums.IndexOf(context.Self) >= 0)
         {
             // Only a voter receives heartbeats, so only a voter can tell that a source is lost.
@@ -58,5 +60,5 @@ internal sealed class LearnerReadiness(
 
     public TableKnown Summary() =>
         new(table.Objects, table.Digest, HasCaughtUp, fetch.Dropped + bulk.Dropped, recovered.AreSettled,
-            HasMissedMany);
+            HasMissedMany ? Lag.NotReady : _lag);
 }

@@ -160,7 +160,7 @@ internal sealed class LearnerStates(
         retained.Track(interned.Object);
         recent.Add(interned, now);
         idle.OnExecuted(context, place, now);
-        catchUp.OnExecuted(place);
+        catchUp.OnExecuted(place, now);
         ties.OnExecuted(place);
     }
 

@@ -91,16 +91,34 @@ internal sealed record AnnouncementsChecked(Announced Announced, bool IsIntact, 
 /// <param name="HavePeersSettled">Whether the votes that peers have recovered need no longer be waited for.</param>
 /// <param name="Reached">The members with which the replica exchanges messages.</param>
 internal sealed record TableQuery(bool HasCompared, bool HavePeersSettled, VoteSet Reached)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded
+{
+    /// <summary>Whether the replica was paused or cut off, and has yet to learn what it missed.</summary>
+    public bool IsReturning { get; init; }
+
+    /// <summary>The peers that are silent now.</summary>
+    public IReadOnlyList<(ReplicaId Id, TimeSpan HeardAt)> Silent { get; init; } = [];
+}
+
+/// <summary>What follows from the writes that a learner lacks; see MissedObjects.</summary>
+internal enum Lag
+{
+    None,
+
+    /// <summary>Local reads and watches are marked as stale.</summary>
+    Stale,
+
+    /// <summary>The health check fails too.</summary>
+    NotReady,
+}
 
 /// <summary>
 /// Learner → peers: the content of the next heartbeat (<see cref="PeerHeartbeat"/>), and its progress.
 /// </summary>
 /// <param name="Dropped">How many missing states the learner has stopped asking for since its start.</param>
 /// <param name="HasSettled">Whether it no longer waits for the votes that it found in the journal.</param>
-/// <param name="IsFarBehind">Whether it is copying many objects that it has missed; see MissedObjects.</param>
 internal sealed record TableKnown(
-    long Objects, ulong Digest, bool HasCaughtUp, long Dropped, bool HasSettled, bool IsFarBehind = false)
+    long Objects, ulong Digest, bool HasCaughtUp, long Dropped, bool HasSettled, Lag Lag = Lag.None)
     : INoSerializationVerificationNeeded
 {
     /// <summary>The members in the query. With more members, votes that were given up may become decidable.</summary>

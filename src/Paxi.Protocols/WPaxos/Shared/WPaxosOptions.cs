@@ -113,6 +113,9 @@ internal sealed record WPaxosOptions : ProtocolOptions
     /// <summary>How long decisions are batched before they are announced to the members that have not voted.</summary>
     public TimeSpan AnnounceDelay { get; init; }
 
+    /// <summary>How long an announcement may take from the decision to a replica.</summary>
+    internal TimeSpan AnnouncementTransit => AnnounceDelay + HeartbeatInterval + ElectionTimeout;
+
     /// <summary>The maximum number of owner actors. Beyond it, the least recently used are passivated early.</summary>
     public int MaxOwners { get; init; }
 
