@@ -58,9 +58,6 @@ internal sealed record RollCallAnswered : INoSerializationVerificationNeeded
 /// <summary><see cref="MachineActor"/> → learner: these voters are a majority, and have another state.</summary>
 internal sealed record Outvoted(ReplicaId[] Voters) : INoSerializationVerificationNeeded;
 
-/// <summary>Learner → replica: copying the majority's state has not helped, so the replica must stop.</summary>
-internal sealed record RepeatedDivergence(string Reason) : INoSerializationVerificationNeeded;
-
 /// <summary>The hash of a replica's state at one position.</summary>
 internal readonly record struct StateHash(HashPoint Point, ulong Hash);
 

@@ -30,7 +30,7 @@ internal sealed class MachineMonitor(
     private readonly Lock _inUseLock = new();
     private int _withdrawals;
     private volatile string? _dispute;
-    private volatile bool _isOutvoted;
+    private volatile string? _outvote;
 
     public int Version { get; } = Math.Max(1, (inspector as IVersionedStateMachine)?.Version ?? 1);
 
@@ -61,10 +61,7 @@ internal sealed class MachineMonitor(
     public HashHistory Hashes { get; } = new();
 
     /// <summary>Why the replica serves no clients, because its state may be wrong; otherwise null.</summary>
-    public string? Objection => _isOutvoted
-        ? "has diverged: the state machine differs from that of a majority of the voters, and the replica is copying "
-            + "their state"
-        : _dispute;
+    public string? Objection => _outvote ?? _dispute;
 
     /// <summary>The <see cref="MachineActor"/> of the present epoch.</summary>
     public IActorRef Role { get; set; } = ActorRefs.Nobody;
@@ -101,10 +98,13 @@ internal sealed class MachineMonitor(
     public void NoteDispute(string? dispute) => _dispute = dispute;
 
     /// <summary>Records whether the state of a log waits to be replaced by that of the majority.</summary>
-    public void NoteOutvoted(string log, bool isOutvoted)
+    /// <param name="outcome">What the replica does about it; null if the state is not outvoted.</param>
+    public void NoteOutvoted(string log, string? outcome)
     {
         // With several logs, this replica may still lead the others, so only that learner withholds its answers.
-        _isOutvoted = isOutvoted && log.Length == 0;
+        _outvote = outcome is not null && log.Length == 0
+            ? $"has diverged: the state machine differs from that of a majority of the voters. {outcome}"
+            : null;
     }
 
     /// <summary>Whether the peer's heartbeats say that it reports no refusals, as with a versioned machine.</summary>

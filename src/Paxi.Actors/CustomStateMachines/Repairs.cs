@@ -8,7 +8,7 @@ namespace Paxi.Actors.CustomStateMachines;
 /// </summary>
 internal sealed class Repairs
 {
-    /// <summary>How often in a row an outvoted state is replaced before the replica stops.</summary>
+    /// <summary>How often in a row the replica serves again from a copy of the majority's state.</summary>
     public const int MaxOutvotesInRow = 5;
 
     private const double BytesPerSecond = 16 << 20;
@@ -38,13 +38,14 @@ internal sealed class Repairs
     /// <summary>How often a majority had another hash.</summary>
     public int Outvotes { get; private set; }
 
-    /// <summary>Counts that a majority has another hash. Returns false if that has happened too often.</summary>
-    public bool CountOutvote(TimeSpan now)
+    /// <summary>Whether copies have not helped, so that the replica serves from none until it restarts.</summary>
+    public bool HasFailed => _outvotesInRow > MaxOutvotesInRow;
+
+    public void CountOutvote(TimeSpan now)
     {
         Outvotes++;
         _outvotesInRow = now - _lastOutvote < ProbationTime ? _outvotesInRow + 1 : 1;
         _lastOutvote = now;
-        return _outvotesInRow <= MaxOutvotesInRow;
     }
 
     /// <param name="isUrgent">

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors.CustomStateMachines;
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
@@ -169,9 +168,6 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
                 OnGuardEvent(new GuardEvent.Diverged(refused.Reason));
                 break;
             case JournalRefused:
-                break;
-            case RepeatedDivergence repeated:
-                StopAsDiverged(repeated.Reason);
                 break;
             case RoleFailure.Restartable failed when _phase is WithJournal:
                 Restart(failed.Reason);

@@ -77,7 +77,7 @@ public sealed class OutvotedTests
     [Theory]
     [InlineData("paxos")]
     [InlineData("raft")]
-    public void A_replica_that_diverges_again_and_again_stops_until_it_is_restarted(string algorithm)
+    public void A_replica_that_diverges_again_and_again_only_votes_until_it_is_restarted(string algorithm)
     {
         using var files = new MachineCluster(algorithm, () => new Files(), third: () => new Files(padding: 1));
         files.Cluster.Tolerates = Tolerated.Everything;
@@ -87,22 +87,69 @@ public sealed class OutvotedTests
             files.Wait(25);
         }
 
-        Assert.Equal(ReplicaState.Stopped, files.Status("3.1").State);
+        Assert.NotEqual(Outcome.Done, ReadAt(files, "3.1").Outcome);
         Assert.Contains("has not helped", files.Status("3.1").Reason, StringComparison.Ordinal);
         Assert.Equal(
             Repairs.MaxOutvotesInRow,
             files.Errors.Count(static line => line.Contains("copies their state", StringComparison.Ordinal)));
 
         files.Restart("3.1", () => new Files());
+        files.Do("put a 5");
         files.Wait(10);
         Assert.Equal(("5", "1"), (MachineCluster.Show(ReadAt(files, "3.1")), files.Of("3.1", "repairs")));
     }
 
+    [Theory]
+    [InlineData("paxos", "1.1", "2.1")]
+    [InlineData("paxos", "2.1", "1.1")]
+    [InlineData("raft", "1.1", "2.1")]
+    [InlineData("raft", "2.1", "1.1")]
+    public void A_dictionary_that_differs_after_each_copy_costs_no_vote(string algorithm, string lost, string left)
+    {
+        using var items = new MachineCluster(algorithm, () => new Items(), settings: "snapshot.every-slots = 8");
+        items.Cluster.Tolerates = Tolerated.Everything;
+        var client = items.Client("1.1", "2.1");
+
+        // A copy lacks the free places of the majority's hash table, so each later insertion has another position.
+        var names = Enumerable.Range(0, 12).Select(static number => $"n{number}").ToArray();
+        Array.ForEach(names, name => Send($"+{name}"));
+        Send("+b");
+        Array.ForEach(names, name => Send($"-{name}"));
+        Enumerable.Repeat("+b", 30).ToList().ForEach(Send);
+        items.Wait(2);
+        items.Restart("3.1", () => new Items());
+        foreach (var name in names)
+        {
+            Send($"+{name}");
+            items.Wait(25);
+        }
+
+        Assert.Contains("has not helped", items.Status("3.1").Reason, StringComparison.Ordinal);
+        items.Cluster.Node(lost).Crash();
+        items.Wait(10);
+        client = items.Client(left);
+        foreach (var name in names)
+        {
+            Send($"-{name}");
+            items.Wait(15);
+        }
+
+        Assert.Contains("has not helped", items.Status("3.1").Reason, StringComparison.Ordinal);
+
+        void Send(string command) =>
+            Assert.Equal(Outcome.Done, client.Execute(MachineCluster.Command(command)).Outcome);
+    }
+
     [Fact]
-    public void Rare_mismatches_never_stop_a_replica()
+    public void Rare_mismatches_are_always_repaired()
     {
         var repairs = new Repairs();
-        Assert.All(Enumerable.Range(1, 20), day => Assert.True(repairs.CountOutvote(TimeSpan.FromDays(day))));
+        for (var day = 1; day <= 20; day++)
+        {
+            repairs.CountOutvote(TimeSpan.FromDays(day));
+        }
+
+        Assert.False(repairs.HasFailed);
     }
 
     private static Reply ReadAt(MachineCluster files, string id) =>

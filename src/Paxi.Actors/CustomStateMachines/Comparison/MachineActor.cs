@@ -4,7 +4,6 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.CustomStateMachines;
@@ -87,9 +86,6 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
                 break;
             case RollCallDue:
                 SendHeartbeat(_peers, asks: true);
-                break;
-            case Persisted { Token: RepeatedDivergence stop }:
-                Context.Parent.Tell(stop);
                 break;
             case ToPeer outgoing:
                 _context.Links.Send(outgoing.To, outgoing.Message);

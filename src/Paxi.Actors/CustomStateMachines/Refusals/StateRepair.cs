@@ -20,6 +20,8 @@ namespace Paxi.Actors.CustomStateMachines;
 // A replica is outvoted if a majority has another hash of the state (MachineVerdict.cs). It is not known since when its
 // state is wrong, so it sends no result and no snapshot until it has copied the state of one of those voters. Hashing
 // can take minutes to find the mismatch again, so a mark in the journal keeps the verdict until the copy is durable.
+// If copies do not help, it stays outvoted until a restart. It still votes, so that the cluster survives as many
+// failures as before, and it still copies, because only a snapshot truncates its log.
 
 /// <summary>
 /// Replaces the state of a custom state machine with that of a peer, if it is outvoted, or if it has no versions and
@@ -64,6 +66,11 @@ internal sealed class StateRepair(
     public bool IsOutvoted => _outvotedBy is not null;
 
     public bool BlocksServing => _refusals.MayHaveDiverged || IsDiverged;
+
+    private string OutvoteOutcome => _repairs.HasFailed
+        ? $"Copying their state {Repairs.MaxOutvotesInRow} times has not helped, so the replica only votes. "
+            + "Correct the state machine, and restart the replica"
+        : "The replica copies their state, and serves no requests until then";
 
     /// <summary>The exact type is required, because a subclass may execute commands in its own way.</summary>
     public static bool AppliesTo(ReplicatedState state) =>
@@ -213,10 +220,14 @@ internal sealed class StateRepair(
             _repairs.Pause(bytes, wasRead: true, host.Now);
             host.Log.Info("Replica {0} has replaced its state with that of {1} in {2}.",
                 context.Self, source, Describe(learner.Executed));
+        }
+
+        if (IsDiverged && !_repairs.HasFailed)
+        {
             _hasher?.Resume();
         }
 
-        if (IsOutvoted)
+        if (IsOutvoted && !_repairs.HasFailed)
         {
             _replacementSlot = learner.Executed;
             SetOutvoted(null);
@@ -278,27 +289,18 @@ internal sealed class StateRepair(
         }
 
         _replacementSlot = null;
+        _repairs.CountOutvote(host.Now);
         SetOutvoted(voters);
-        var finding = $"Replica {context.Self} has diverged from a majority of the voters "
-            + $"({string.Join(", ", voters)}): the state machine differs from theirs before or in "
-            + $"{Describe(learner.Executed)}. {MachineMonitor.PossibleCauses}";
-        if (_repairs.CountOutvote(host.Now))
-        {
-            host.Log.Error("{0} The replica copies their state, and serves no requests until then.", finding);
-            StoreMark(isSet: true);
-            return;
-        }
-
-        // The stop waits for the mark, so that the next start begins with the state of a peer.
-        var stop = new RepeatedDivergence($"{finding} Copying their state {Repairs.MaxOutvotesInRow} times has not "
-            + "helped, so the replica has stopped. Correct the state machine, and restart the replica.");
-        context.Journal.Tell(new Persist([learner.OutvotedMark(isSet: true)], stop), _monitor.Role);
+        StoreMark(isSet: true);
+        host.Log.Error("Replica {0} has diverged from a majority of the voters ({1}): the state machine differs from "
+            + "theirs before or in {2}. {3} {4}.", context.Self, string.Join(", ", voters), Describe(learner.Executed),
+            MachineMonitor.PossibleCauses, OutvoteOutcome);
     }
 
     private void SetOutvoted(ReplicaId[]? voters)
     {
         _outvotedBy = voters;
-        _monitor.NoteOutvoted(context.LogName, IsOutvoted);
+        _monitor.NoteOutvoted(context.LogName, IsOutvoted ? OutvoteOutcome : null);
     }
 
     private void StoreMark(bool isSet) =>
