@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -102,7 +103,8 @@ public sealed class TransactionRevisionTests
         StoreOperation second = adds ? new Add("b", 1) : new Put("b", "1");
         KeyValueCodec.Write(new Conditional([], [new Put("a", "1"), second], []), body);
 
-        var reply = store.Client.Execute(new Invoke(body.ToArray(), IsReadOnly: false));
+        var reply = store.Client.Execute(
+            new Invoke(body.ToArray(), IsReadOnly: false) { Machine = MachineKind.Store });
 
         Assert.Equal(expected, Convert.ToHexString(reply.Value!.Value.Span));
     }
