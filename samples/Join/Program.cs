@@ -19,7 +19,6 @@ builder.Services.AddAkka("shop", akka => akka
     {
         Self = new ReplicaId(zone, 1),
         Protocol = ProtocolList.Find("wpaxos"),
-        UsePaxiTransport = true,
     }));
 
 using var host = builder.Build();

@@ -23,7 +23,6 @@ builder.Services.AddAkka("shop", akka => akka
         Self = self,
         Addresses = [.. addresses],
         Protocol = ProtocolList.Find("paxos"),
-        UsePaxiTransport = true,
     }));
 
 using var host = builder.Build();
