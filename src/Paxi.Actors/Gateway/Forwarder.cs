@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
@@ -53,6 +54,7 @@ internal sealed class Forwarder(ReplicaContext context, ServedCommands served, R
         {
             // Without owner leases, a forwarded read gets the strongest mode.
             Mode = context.AllowsOwnerLeases ? passed.Mode : ReadMode.Log,
+            IsOnlyCopy = passed.IsOnlyCopy && context.Epoch.Level >= Epoch.OnlyCopyLevel,
         });
         return true;
     }

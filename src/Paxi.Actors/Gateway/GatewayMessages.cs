@@ -47,6 +47,12 @@ internal sealed record ForwardBatch(ReplicaId From, byte Hops, Batch Batch) : IW
 
     /// <summary>It is encoded only if it is <see cref="ReadMode.Leader"/>, which needs a placement.</summary>
     internal ReadMode Mode { get; init; }
+
+    /// <summary>
+    /// As in <see cref="PassOn.IsOnlyCopy"/>. It needs <see cref="Epochs.Epoch.OnlyCopyLevel"/>, and is encoded only in
+    /// the mode of writes.
+    /// </summary>
+    internal bool IsOnlyCopy { get; init; }
 }
 
 /// <summary>Results on their way back to the gateway that the client asked.</summary>
@@ -66,6 +72,9 @@ internal sealed record ForwardInterrupted(ClientInterrupted Interrupted) : IWire
 /// <summary>The wire messages between gateways; every protocol has them.</summary>
 internal static class GatewayWire
 {
+    /// <summary>Follows a forwarded batch in place of a read mode.</summary>
+    private const byte OnlyCopyMark = 0x80;
+
     private const byte ForwardTag = 1;
     private const byte ForwardRepliesTag = 2;
     private const byte ForwardRefusalTag = 3;
@@ -120,6 +129,10 @@ internal static class GatewayWire
         {
             writer.Byte((byte)message.Mode);
         }
+        else if (message.IsOnlyCopy)
+        {
+            writer.Byte(OnlyCopyMark);
+        }
     }
 
     private static ForwardBatch ReadForwardBatch(ref WireReader reader, ReplicaId _)
@@ -132,8 +145,12 @@ internal static class GatewayWire
             return forward;
         }
 
-        return (ReadMode)reader.Byte() == ReadMode.Leader
-            ? forward with { Mode = ReadMode.Leader }
-            : throw new WireFormatException("only the read mode leader may follow a forwarded batch");
+        return reader.Byte() switch
+        {
+            (byte)ReadMode.Leader => forward with { Mode = ReadMode.Leader },
+            OnlyCopyMark => forward with { IsOnlyCopy = true },
+            _ => throw new WireFormatException(
+                "only the read mode leader or the mark of an only copy may follow a forwarded batch"),
+        };
     }
 }

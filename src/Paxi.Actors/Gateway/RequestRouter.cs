@@ -149,7 +149,8 @@ internal sealed class RequestRouter
         var rest = _replies.Large.WithoutRetries(forward.Batch, isFromPeer: true);
         if (!rest.IsNoOp)
         {
-            Propose(_deduplicator?.FilterPassedOn(rest) ?? rest, forward.From, forward.Hops, forward.Mode);
+            var passed = _deduplicator?.FilterPassedOn(rest) ?? rest;
+            Propose(passed, forward.From, forward.Hops, forward.Mode, forward.IsOnlyCopy);
         }
     }
 
@@ -299,7 +300,7 @@ internal sealed class RequestRouter
         if (batch.Mode == ReadMode.Log || (batch.Mode == ReadMode.Leader && _protocol.Promises.OwnerLeases))
         {
             var asked = batch.Origin.Client is null ? batch.Origin.Gateway : _context.Self;
-            Propose(Deduplicate(batch), asked, batch.Hops, batch.Mode);
+            Propose(Deduplicate(batch), asked, batch.Hops, batch.Mode, isOnlyCopy: true);
         }
         else
         {
@@ -327,13 +328,13 @@ internal sealed class RequestRouter
     }
 
     /// <param name="asked">The replica that the client contacted.</param>
-    private void Propose(Batch batch, ReplicaId asked, byte hops, ReadMode mode)
+    private void Propose(Batch batch, ReplicaId asked, byte hops, ReadMode mode, bool isOnlyCopy)
     {
         if (!batch.IsNoOp)
         {
             _replies.Large.Add(batch, to: null);
-            _context.Role(_protocol.ProposerRole)
-                .Tell(new Propose(batch) { Asked = asked, Hops = hops, Mode = mode }, _gateway);
+            var propose = new Propose(batch) { Asked = asked, Hops = hops, Mode = mode, IsOnlyCopy = isOnlyCopy };
+            _context.Role(_protocol.ProposerRole).Tell(propose, _gateway);
         }
     }
 

@@ -298,6 +298,10 @@ internal sealed class ReplicatedObjects : ObjectStates
         if (_cursor.Current is not { } session)
         {
             CommandRunner.Expired(command.Sequence, _cursor.MinSessionId, results);
+            if (results is { IsOnlyCopy: true })
+            {
+                results.Add(command.Sequence, CommandStatus.NotRepeated, default);
+            }
         }
         else if (!_runner.TryAnswerFromSession(session, in command, results))
         {

@@ -42,6 +42,12 @@ public sealed class ResultBlocks(int commands)
     public bool IsFull { get; private set; }
 
     /// <summary>
+    /// Whether the replicas have made no other copy of the commands that are being executed. An object then follows
+    /// <see cref="CommandStatus.SessionExpired"/> with <see cref="CommandStatus.NotRepeated"/>.
+    /// </summary>
+    internal bool IsOnlyCopy { get; set; }
+
+    /// <summary>
     /// Starts the results of a session. Consecutive blocks of one session are answered in a single message.
     /// </summary>
     public void Begin(ulong session)

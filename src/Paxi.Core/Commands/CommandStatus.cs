@@ -31,7 +31,7 @@ public enum CommandStatus : byte
     ResultDropped = 4,
 
     /// <summary>
-    /// Follows <see cref="SessionExpired"/> for the same command. It says that replicas propose each request only once,
+    /// Follows <see cref="SessionExpired"/> for the same command. It says that the replicas made no other copy of it,
     /// so a write that the client sent only once had no effect. The result is empty.
     /// </summary>
     NotRepeated = 5,

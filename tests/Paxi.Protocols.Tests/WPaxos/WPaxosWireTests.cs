@@ -164,12 +164,14 @@ public sealed class WPaxosWireTests : IDisposable
     });
 
     [Fact]
-    public void Only_the_mode_leader_follows_the_released_form_of_a_forwarded_batch()
+    public void Only_the_mode_leader_or_the_mark_of_an_only_copy_follows_a_forwarded_batch()
     {
         var plain = new ForwardBatch(s_from, 1, BatchWriter.Block(1, 1, [(1, new byte[] { 1 })]));
         var leased = plain with { Mode = ReadMode.Leader };
         Assert.Equal([.. Body(plain), (byte)ReadMode.Leader], Body(leased));
         Assert.Equal(ReadMode.Leader, Assert.IsType<ForwardBatch>(Read(Frame(leased))).Mode);
+        Assert.False(Assert.IsType<ForwardBatch>(Read(Frame(plain))).IsOnlyCopy);
+        Assert.True(Assert.IsType<ForwardBatch>(Read(Frame(plain with { IsOnlyCopy = true }))).IsOnlyCopy);
         Assert.True(Refuses(Frame(TagOf(plain), [.. Body(plain), (byte)ReadMode.Any])));
     }
 

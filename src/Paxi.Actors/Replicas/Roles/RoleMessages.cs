@@ -32,6 +32,12 @@ public sealed record Propose(Batch Batch) : INoSerializationVerificationNeeded
 
     /// <summary>The read mode. It is always the default without <see cref="ProtocolPromises.OwnerLeases"/>.</summary>
     public ReadMode Mode { get; init; }
+
+    /// <summary>As in <see cref="PassOn.IsOnlyCopy"/>. It matters only if the batch was forwarded.</summary>
+    internal bool IsOnlyCopy { get; init; }
+
+    /// <summary>Whether a replica that passed the batch on may also have proposed some of its commands.</summary>
+    internal bool MayBeCopy => Hops > 0 && !IsOnlyCopy;
 }
 
 /// <summary>
@@ -47,6 +53,9 @@ internal sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Ba
 {
     /// <summary>As in <see cref="Propose.Mode"/>.</summary>
     public ReadMode Mode { get; init; }
+
+    /// <summary>Whether no replica has proposed any of these attempts of the commands.</summary>
+    public bool IsOnlyCopy { get; init; }
 }
 
 /// <summary>

@@ -30,7 +30,7 @@ internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, S
                 break;
             }
 
-            var results = new ResultBlocks(command.Count);
+            var results = new ResultBlocks(command.Count) { IsOnlyCopy = !query.HasCopies };
             var changes = states.TryForChanges(keys, command, results);
             var blocks = results.ToBlocks();
             bytes += changes.Sum(static change => (long)change.Length) + blocks.Sum(static one => one.Results.Length);

@@ -88,6 +88,7 @@ internal sealed class InOrderExecutor(
         if (isOwn && !proposal.Batch.IsNoOp)
         {
             _results ??= new ResultBlocks(Math.Max(_expectedResults, proposal.Batch.Count));
+            _results.IsOnlyCopy = proposal.IsOnlyCopy;
             _resultPlace = proposal.Place;
         }
 

@@ -43,6 +43,12 @@ internal readonly record struct OwnedRequest(
     /// </summary>
     public bool IsResend { get; init; }
 
+    /// <summary>
+    /// Whether an owner or a coordinator may have proposed the request before it lost an object. That proposal can
+    /// still be decided, so a refusal of this copy does not show that the commands had no effect.
+    /// </summary>
+    public bool MayBeCopy { get; init; }
+
     /// <summary>Whether this is a read whose confirmation has failed, so that an owner actor must serve it.</summary>
     public bool NeedsOwner { get; init; }
 

@@ -99,6 +99,9 @@ internal sealed record GroupQuery(
     TransactionId Id, IReadOnlyList<Place> Places, int MaxBytes,
     IReadOnlyList<(ObjectKey[] Objects, Batch Command)> Transactions) : INoSerializationVerificationNeeded
 {
+    /// <summary>Whether any of the transactions is a <see cref="OwnedRequest.MayBeCopy"/>.</summary>
+    public bool HasCopies { get; init; }
+
     /// <summary>Only the learner uses this. The query is repeated on a timer, and a dry run may take longer.</summary>
     public bool IsAnswered { get; set; }
 }

@@ -29,6 +29,9 @@ internal sealed record TransactionRequest(ObjectKey[] Objects, OwnedRequest Requ
         }
     }
 
+    /// <inheritdoc cref="OwnedRequest.MayBeCopy"/>
+    public TransactionRequest AsCopy() => this with { Request = Request with { MayBeCopy = true } };
+
     /// <summary>A refusal needs only the first object, even if the others have no quorum.</summary>
     public TransactionRequest RefusedFor(string reason) => this with { Objects = Objects[..1], Refusal = reason };
 }

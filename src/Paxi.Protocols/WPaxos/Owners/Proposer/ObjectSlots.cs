@@ -93,7 +93,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
         {
             if (_open[slot].Requests is { } own)
             {
-                requests.AddRange(own);
+                requests.AddRange(own.Select(static request => request with { MayBeCopy = true }));
             }
         }
     }

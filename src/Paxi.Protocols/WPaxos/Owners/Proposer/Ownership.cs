@@ -277,6 +277,7 @@ internal sealed class Ownership : OwnerState
         var place = new Place(Key, Slots.Ballot, Slots.Last + 1);
         var proposal = WPaxosWire.WithCachedEncoding(
             new Proposal(place, batch, share, Math.Max(decided, Slots.Decided)) { Stamp = stamp });
+        proposal.IsOnlyCopy = requests.Length > 0 && !Array.Exists(requests, static request => request.MayBeCopy);
         Slots.Add(proposal, requests, needsReply);
         _recovery = Slots.Last < _lastRecovered ? _recovery : null;
         _host.TellRouter(new Offer(proposal, HasQueuedCommands: requests.Length > 0) { IsJoint = IsInJointRound });

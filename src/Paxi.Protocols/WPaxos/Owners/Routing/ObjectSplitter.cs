@@ -110,6 +110,7 @@ internal sealed class ObjectSplitter(
             take(part, new OwnedRequest(commands, _propose!.Asked, _propose.Hops, part.IsRead)
             {
                 Mode = Mode,
+                MayBeCopy = _propose.MayBeCopy,
                 IsResend = _progress.Record(session, part.Commands[^1].Sequence, _propose.Asked),
 
                 // Reads and expiries must not move a lock or an expiring key away from the client that holds it.

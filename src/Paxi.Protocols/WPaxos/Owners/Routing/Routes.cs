@@ -354,13 +354,13 @@ internal sealed class Routes(
         {
             if (forward.Matches(to, request) && forward.HasRoomFor(request.Batch))
             {
-                forward.Add(request.Batch);
+                forward.Add(request);
                 return;
             }
         }
 
         var added = new ForwardBatch(to, request.Asked, request.Hops, request.Mode);
-        added.Add(request.Batch);
+        added.Add(request);
         _forwards.Add(added);
     }
 
@@ -373,6 +373,7 @@ internal sealed class Routes(
                 new PassOn(forward.To, forward.Asked, forward.Hops, BatchWriter.Join(forward.Batches))
                 {
                     Mode = forward.Mode,
+                    IsOnlyCopy = !forward.HasCopies,
                 });
         }
 
@@ -385,15 +386,18 @@ internal sealed class Routes(
 
         public long Bytes { get; private set; }
 
+        public bool HasCopies { get; private set; }
+
         public bool Matches(ReplicaId to, OwnedRequest request) =>
             To == to && Asked == request.Asked && Hops == request.Hops && Mode == request.Mode;
 
         public bool HasRoomFor(Batch batch) => Bytes + batch.Payload.Length <= ObjectSplitter.MaxForwardedBytes;
 
-        public void Add(Batch batch)
+        public void Add(OwnedRequest request)
         {
-            Batches.Add(batch);
-            Bytes += batch.Payload.Length;
+            Batches.Add(request.Batch);
+            Bytes += request.Batch.Payload.Length;
+            HasCopies |= request.MayBeCopy;
         }
     }
 }

@@ -56,7 +56,7 @@ internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
         {
             if (reader.Session < mark || !(reader.Lowest > sessions.HighestOf(reader.Session)))
             {
-                var blocks = WithoutLateWrites(propose.Batch, sessions, mark);
+                var blocks = WithoutLateWrites(propose, sessions, mark);
                 return blocks.Count == 0 ? null : propose with { Batch = BatchWriter.Join(blocks) };
             }
         }
@@ -64,11 +64,11 @@ internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
         return propose;
     }
 
-    private List<Batch> WithoutLateWrites(Batch batch, ErasedSessions sessions, ulong renewalMark)
+    private List<Batch> WithoutLateWrites(Propose propose, ErasedSessions sessions, ulong renewalMark)
     {
         var (blocks, answers, lowestAcceptedId) = (new List<Batch>(), default(ResultBlocks), new byte[sizeof(ulong)]);
         BinaryPrimitives.WriteUInt64LittleEndian(lowestAcceptedId, Math.Max(sessions.Floor, renewalMark));
-        for (var reader = new BatchReader(batch); reader.NextBlock();)
+        for (var reader = new BatchReader(propose.Batch); reader.NextBlock();)
         {
             var (highest, commands) = (sessions.HighestOf(reader.Session), new List<(long, ReadOnlyMemory<byte>)>());
             var needsRenewal = reader.Session < renewalMark;
@@ -87,6 +87,10 @@ internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
                 {
                     var status = highest is null ? CommandStatus.SessionExpired : CommandStatus.AlreadyAnswered;
                     Answer(reader.Session, reader.Sequence, status);
+                    if (status == CommandStatus.SessionExpired && !propose.MayBeCopy)
+                    {
+                        Answer(reader.Session, reader.Sequence, CommandStatus.NotRepeated);
+                    }
                 }
             }
 

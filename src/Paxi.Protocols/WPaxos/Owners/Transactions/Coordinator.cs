@@ -356,7 +356,8 @@ internal sealed class Coordinator(
             case ClientTransaction group:
                 var commands = Array.ConvertAll(group.Requests, static one => (one.Objects, one.Request.Batch));
                 var query = new GroupQuery(IdOf(group), group.Places(after: 0), GroupShares.MaxStateBytes, commands);
-                AskLearner(group, new Reading(), query);
+                var hasCopies = Array.Exists(group.Requests, static one => one.Request.MayBeCopy);
+                AskLearner(group, new Reading(), query with { HasCopies = hasCopies });
                 break;
             default:
                 break;
@@ -723,7 +724,8 @@ internal sealed class Coordinator(
             router.Drop(dropped.Request);
         }
 
-        client.Requests = [.. mayRetry[true]];
+        // An attempt has an ID once it proposes, and another replica may then complete it.
+        client.Requests = [.. mayRetry[true].Select(one => client.Id is null ? one : one.AsCopy())];
         if (client.Requests.Length > 0)
         {
             _commands.UnionWith(client.Requests.Select(static one => one.Command));
