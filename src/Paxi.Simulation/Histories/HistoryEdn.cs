@@ -97,8 +97,7 @@ internal sealed partial class HistoryEdn
             throw Error($":f is {entry[":f"].Excerpt()}; expected :read, :write or :cas, because {OnlyRegisters}");
         }
 
-        // No field can make an unknown outcome less certain.
-        if (type is not EdnAtom { Text: ":info" } && EdnFields.Fault(entry) is { } fault)
+        if (EdnFields.Fault(entry) is { } fault)
         {
             throw Error(fault);
         }

@@ -35,6 +35,8 @@ public sealed class JepsenHistoryTests
     [InlineData(Verdict.No, WroteA1 + "0 invoke read nil :key :b|0 ok read 1 :key :b")]
     [InlineData(Verdict.Yes, WroteA1 + "0 invoke cas [1 2] :key :a|0 ok cas [1 2] :key :a :node \"n1\"")]
     [InlineData(Verdict.Yes, Wrote1 + "0 invoke write 2|0 info write 2 :anything true")]
+    [InlineData(Verdict.Yes, Wrote1 + "0 invoke write 2|0 fail write 2 :anything true")]
+    [InlineData(Verdict.Yes, "0 invoke write 1 :client-id 3|0 ok write 1 :client-id 3 :version 7")]
     // Values are compared as in Clojure.
     [InlineData(Verdict.Yes, Wrote1 + "1 invoke read nil|1 ok read 1N")]
     [InlineData(Verdict.No, Wrote1 + "1 invoke read nil|1 ok read \"1\"")]
@@ -78,6 +80,8 @@ public sealed class JepsenHistoryTests
     [InlineData("\"c1\" info write 1", "line 1: :process is \"c1\"; expected an integer or :nemesis")]
     [InlineData("0 invoke write 1 :register 7", "line 1: the field :register is unknown")]
     [InlineData("0 invoke cas [1 2]|0 ok cas [1 2] :swapped? false", "line 2: the field :swapped? is unknown")]
+    [InlineData("0 invoke write 1 :version 7", "line 1: the field :version is unknown")]
+    [InlineData("0 invoke write 1|0 info write 1 :type :ok", "line 2: the field :type appears twice")]
     [InlineData("0 invoke write 1 :value 2", "line 1: the field :value appears twice")]
     [InlineData("0 invoke write 1 :key [1 2]", "line 1: :key is [1 2]; a key cannot be a collection")]
     [InlineData("0 invoke write [1 2] :key 1", "line 1: the :value of this :write is [1 2]; expected VALUE, because")]
