@@ -14,6 +14,9 @@ public sealed class HoconLimitTests : ConfigurationFiles
     [InlineData("a { x = 1 }\na = ${a} { y = 2 }\nb = ${a.x}${a.y}", "b", "12")]
     [InlineData("a = ${b}\nb { x = 1, y = ${a.x} }", "a.y", "1")]
     [InlineData("a = ${b}\nb = ${c}\nc = 1\nc = 2", "a", "2")]
+    [InlineData("a = ${b} # note\nb { x = 1 }", "a.x", "1")]
+    [InlineData("b = text\na = ${b}\na { x = 1 }", "a.x", "1")]
+    [InlineData("b { x = 1 }\na = ${b}\na = 2", "a", "2")]
     public void A_reference_has_its_standard_meaning(string text, string path, string value) =>
         Assert.Equal(value, HoconText.Parse("test", text).GetString(path));
 
@@ -34,6 +37,19 @@ public sealed class HoconLimitTests : ConfigurationFiles
     [InlineData("a = [\"k\": 1]", "in a, a list has the character :")]
     [InlineData("s { a { x = 1 } { y = 2 } }", "in s, a key is missing")]
     public void What_has_no_value_is_refused(string text, string problem) => AssertRefused(text, problem);
+
+    [Theory]
+    [InlineData("a = ${b} { y = 2 }", "in a, a { follows a reference or another value")]
+    [InlineData("a = 1 c { y = 2 }", "in a, a { follows a reference or another value")]
+    [InlineData("a = ${b}\na.y = 2", "${b} would be merged")]
+    [InlineData("a = ${b}\na { y = 2 }", "${b} would be merged")]
+    [InlineData("a = ${b}\na = { y = 2 }", "${b} would be merged")]
+    [InlineData("c = ${b}\na = ${c}\na.y = 2", "${c} would be merged")]
+    [InlineData("a { y = 2 }\na = ${b}", "${b} would be merged")]
+    [InlineData("a { y = 2 }\na = ${b.x}", "${b.x} would be merged")]
+    [InlineData("c { y = 2 }\na = ${b} ${c}", "${b} would be merged")]
+    public void A_merge_that_would_lose_keys_is_refused(string text, string problem) =>
+        AssertRefused($"b {{ x = 1 }}\n{text}", problem);
 
     [Theory]
     [InlineData("a", "{a", "=1", "}")]

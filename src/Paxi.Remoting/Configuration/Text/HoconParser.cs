@@ -48,10 +48,11 @@ internal sealed class HoconParser
     private bool AtUnquotedText => _tokens.IsStartSimpleValue() && !_tokens.IsSpaceOrTab();
 
     /// <summary>An object that the key already has is extended. Any other value is replaced.</summary>
-    private static HoconObject ObjectOf(HoconValue value)
+    private HoconObject ObjectOf(HoconValue value)
     {
         if (!value.IsObject())
         {
+            _references.Override(value);
             value.NewValue(new HoconObject());
         }
 
@@ -143,7 +144,11 @@ internal sealed class HoconParser
         var part = _tokens.PullValue();
         switch (part.Type)
         {
+            case TokenType.ObjectStart when value.Values.Count > 0 && !value.IsObject():
+                throw Error("a { follows a reference or another value; write out all keys of that section, "
+                    + "or put a comma before a new key");
             case TokenType.ObjectStart:
+                _references.Override(earlier);
                 ReadFields(ObjectOf(value), depth);
                 break;
             case TokenType.ArrayStart:

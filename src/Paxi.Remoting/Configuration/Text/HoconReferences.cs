@@ -4,11 +4,13 @@ namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// Replaces the references of a parsed text, such as <c>${paxi.data}</c>, by their values, and enforces the limits on
-/// depth and expanded size. Each value is visited once, however often it is referenced.
+/// depth and expanded size. Each value is visited once, however often it is referenced. Standard HOCON merges a
+/// referenced section with other keys, but Akka's tree would drop one of the two, so that is refused.
 /// </summary>
 internal sealed class HoconReferences(HoconValue root)
 {
     private readonly List<HoconSubstitution> _all = [];
+    private readonly List<HoconSubstitution> _overridden = [];
     private readonly Dictionary<HoconSubstitution, HoconValue> _targets = [];
     private readonly Dictionary<HoconSubstitution, HoconValue> _sections = [];
     private readonly Dictionary<HoconValue, Extent> _finished = [];
@@ -41,17 +43,32 @@ internal sealed class HoconReferences(HoconValue root)
         value.AppendValue(reference);
     }
 
-    /// <exception cref="FormatException">A key is missing, there is a cycle, or a limit is exceeded.</exception>
+    /// <summary>Notes that a section takes the place of this value.</summary>
+    public void Override(HoconValue? value) => _overridden.AddRange(value?.Values.OfType<HoconSubstitution>() ?? []);
+
+    /// <exception cref="FormatException">A reference has no value or is merged, or a limit is exceeded.</exception>
     public void Replace()
     {
         // A misspelled reference is an error even if a later line overrides its value.
         _all.ForEach(reference => TargetOf(reference));
+        if (_overridden.Find(reference => SectionOf(TargetOf(reference)).IsObject()) is { } extended)
+        {
+            throw CannotMerge(extended);
+        }
+
         Finish(root, depth: 0);
     }
 
     private static HoconValue? Child(HoconValue? section, string key) => section?.GetChildObject(key);
 
     private static string Show(HoconSubstitution reference) => $"${{{HoconValues.Excerpt(reference.Path)}}}";
+
+    private static FormatException CannotMerge(HoconSubstitution reference) =>
+        new($"{Show(reference)} would be merged with a section or another value of the same key, which is not "
+            + "supported; write out the keys of that section, or put them into an included file");
+
+    private static bool IsBlank(IHoconElement part) =>
+        part is HoconLiteral text && string.IsNullOrWhiteSpace(text.Value);
 
     /// <summary>The element that stands for a value without references.</summary>
     private static IHoconElement ElementOf(HoconValue value)
@@ -175,6 +192,12 @@ internal sealed class HoconReferences(HoconValue root)
         Open(reference);
         var extent = Finish(target, depth + 1);
         _open.Pop();
+        var isSection = target.IsObject() || value.IsObject();
+        if (isSection && value.Values.Exists(part => part != reference && !IsBlank(part)))
+        {
+            throw CannotMerge(reference);
+        }
+
         _added += extent.Characters;
         RequireSize(_added);
         value.Values[index] = ElementOf(target);
