@@ -27,31 +27,36 @@ internal sealed class JoinTolerance(Epoch epoch, Func<ImmutableArray<ReplicaId>,
     }
 
     /// <summary>Why these replicas must wait, in one line; null if they would lower nothing.</summary>
-    /// <remarks>It is also null if the quorums do not fit them, because the change reports that itself.</remarks>
+    /// <remarks>It is also null if larger zones would not fit the quorums either. The change reports that.</remarks>
     public string? Explain(ReplicaId[] newcomers)
     {
         try
         {
-            return FindLoss(newcomers) is { } loss
-                ? $"{ChangeEnded.Deferred} {string.Join(", ", newcomers.Order())} would lower {loss}, so "
-                    + $"{(newcomers.Length == 1 ? "it serves" : "they serve")} without a vote until more replicas "
-                    + $"join, for example {Suggest(newcomers)}"
-                : null;
+            return FindLoss(newcomers) is { } loss ? Describe(newcomers, $"lower {loss}") : null;
         }
-        catch (ArgumentException)
+        catch (ArgumentException misfit)
         {
-            return null;
+            // With a fixed fn, a zone fits the quorums only from a certain size on.
+            return CountMissing(newcomers) > 0 ? Describe(newcomers, $"not fit the quorums ({misfit.Message})") : null;
         }
     }
 
-    private string Suggest(ReplicaId[] newcomers)
+    private string Describe(ReplicaId[] newcomers, string effect)
     {
-        var zone = newcomers[0].Zone;
-        var unused = Enumerable.Range(1, VoteSet.MaxMembers).Select(node => new ReplicaId(zone, (ushort)node))
-            .Except(epoch.Voters).Except(newcomers);
-        var count = Enumerable.Range(1, MaxSuggested)
-            .FirstOrDefault(more => IsKeptBy(newcomers.Concat(unused.Take(more))));
-        return count > 0 ? $"{count} more in zone {zone}" : "in another zone";
+        var example = CountMissing(newcomers) is > 0 and var count
+            ? $"{count} more in zone {newcomers[0].Zone}"
+            : "in another zone";
+        return $"{ChangeEnded.Deferred} {string.Join(", ", newcomers.Order())} would {effect}, so "
+            + $"{(newcomers.Length == 1 ? "it serves" : "they serve")} without a vote until more replicas join, "
+            + $"for example {example}";
+    }
+
+    /// <summary>How many more replicas the zone of the first newcomer needs; 0 if no number is enough.</summary>
+    private int CountMissing(ReplicaId[] newcomers)
+    {
+        var unused = Enumerable.Range(1, VoteSet.MaxMembers)
+            .Select(node => new ReplicaId(newcomers[0].Zone, (ushort)node)).Except(epoch.Voters).Except(newcomers);
+        return Enumerable.Range(1, MaxSuggested).FirstOrDefault(more => IsKeptBy(newcomers.Concat(unused.Take(more))));
     }
 
     /// <exception cref="ArgumentException">The quorums do not fit these voters.</exception>

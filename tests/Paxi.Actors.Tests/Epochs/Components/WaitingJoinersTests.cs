@@ -37,6 +37,7 @@ public sealed class WaitingJoinersTests : EpochComponentSpec
     [InlineData("auto", OneZone, "2.1", "3.1", "for example 2 more in zone 2")]
     [InlineData("auto", ThreeZones, "4.1", "4.2 4.3", "voters that may fail from 3 to 2")]
     [InlineData("0", ThreeZones, "4.1", "4.2 4.3", "voters that may fail from 1 to 0")]
+    [InlineData("fn", ThreeZones, "4.1", "4.2 4.3", "not fit the quorums (fn = 1 must be")]
     [InlineData("majority", ThreeSingles, "1.2", "2.2", "zones that may fail from 1 to 0")]
     [InlineData("rule", "1.1 1.2 1.3 2.1 3.1", "4.1", "4.2 4.3", "from 1 to 0 for the prefix \"k\"")]
     public void A_join_that_would_lower_it_waits_until_others_join(
@@ -110,6 +111,7 @@ public sealed class WaitingJoinersTests : EpochComponentSpec
         {
             "auto" => Placement.Of(zoneFaults: null, nodeFaults: null, []),
             "0" => Placement.Of(zoneFaults: 0, nodeFaults: null, []),
+            "fn" => Placement.Of(zoneFaults: 1, nodeFaults: 1, []),
             "rule" => Placement.Of(zoneFaults: null, nodeFaults: null, [new PlacementRule("k", [1, 4], 0)]),
             _ => null,
         },
