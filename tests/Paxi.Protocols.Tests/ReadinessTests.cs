@@ -229,6 +229,44 @@ public sealed class ReadinessTests : IDisposable
             _cluster.StatusOf(s_last)!.Find("learner", progress));
     }
 
+    /// <summary>After 30 s, the background comparisons list writes that the loaded replicas fetch slowly.</summary>
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void Replicas_stay_ready_while_a_bulk_load_in_every_zone_fills_their_links()
+    {
+        var options = new ClusterOptions
+        {
+            Zones = 3,
+            Nodes = 3,
+            Settings = "grid.fz = 1",
+            Network = new NetworkOptions { Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(20)) },
+        };
+        _cluster = new SimulatedCluster(ProtocolList.Find("wpaxos"), options) { SendsKeepalives = true };
+        _cluster.Start();
+        Run(4);
+        _cluster.Network.Options = _cluster.Network.Options with { Bandwidth = 4_000_000 };
+        var written = 0;
+        Array.ForEach([s_first, s_second, s_last], Load);
+
+        Throughout(40, AssertAllReady, step: 0.5);
+        Assert.InRange(written, 100, int.MaxValue);
+
+        void Load(ReplicaId id)
+        {
+            var (client, count) = (_cluster.AddClient([id]), 0);
+            for (var writer = 0; writer < 8; writer++)
+            {
+                WriteNext();
+            }
+
+            void WriteNext() => client.Send(new Set($"{id}/{count++ % 200}", new byte[20_000]), reply =>
+            {
+                written += reply.Outcome == Outcome.Done ? 1 : 0;
+                WriteNext();
+            });
+        }
+    }
+
     [Theory]
     [MemberData(nameof(Recommended))]
     [Trait("Category", "swarm")]

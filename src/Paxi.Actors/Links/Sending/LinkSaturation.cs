@@ -22,9 +22,13 @@ public sealed class LinkSaturation
     private readonly ConcurrentDictionary<ReplicaId, long> _ticks = new();
     private readonly ConcurrentDictionary<ReplicaId, long> _inboundTicks = new();
     private long _latestTicks = long.MinValue;
+    private long _outboundTicks = long.MinValue;
 
     /// <summary>When any link was last saturated.</summary>
     internal TimeSpan LastReport => TimeSpan.FromTicks(Volatile.Read(ref _latestTicks));
+
+    /// <summary>When a peer last reported that this replica's own messages saturate the link.</summary>
+    internal TimeSpan LastOutboundReport => TimeSpan.FromTicks(Volatile.Read(ref _outboundTicks));
 
     /// <summary>The time from which a timeout should count.</summary>
     /// <param name="since">When the wait began.</param>
@@ -55,6 +59,10 @@ public sealed class LinkSaturation
         if (isInbound)
         {
             _inboundTicks[peer] = now.Ticks;
+        }
+        else
+        {
+            Volatile.Write(ref _outboundTicks, now.Ticks);
         }
 
         _ticks[peer] = now.Ticks;

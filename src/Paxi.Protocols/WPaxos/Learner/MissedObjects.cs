@@ -15,7 +15,8 @@ namespace Paxi.Protocols.WPaxos;
 /// The health check must not fail everywhere at once. After a partition, each side fetches the other side's writes, so
 /// only writes of this replica's own zone, or of a majority of the zones, count for it: they show that this replica was
 /// the isolated one. A peer must also have listed the write, because an owner may announce a slot whose earlier state
-/// no running replica has.
+/// no running replica has. No write counts while the replica's own messages saturate a link: its requests for states
+/// then wait behind them, and that happens at every replica that takes a bulk load.
 /// </remarks>
 internal sealed class MissedObjects(ReplicaContext context, WPaxosOptions options)
 {
@@ -80,6 +81,7 @@ internal sealed class MissedObjects(ReplicaContext context, WPaxosOptions option
         _returnedAt = query.IsReturning || _wasReturning ? now : _returnedAt;
         _wasReturning = query.IsReturning;
         var overdueUpTo = now - QuorumContact.MaxLag(options.ElectionTimeout);
+        var isLinkFull = context.Saturation.LastOutboundReport > overdueUpTo;
         var lag = Lag.None;
         foreach (var (key, missed) in _missed)
         {
@@ -89,11 +91,12 @@ internal sealed class MissedObjects(ReplicaContext context, WPaxosOptions option
                 continue;
             }
 
+            var counting = isLinkFull ? VoteSet.Empty : missed.HealthSources;
             if (!isWanted(key))
             {
                 _missed.Remove(key);
             }
-            else if (!(isFromAbsence ? missed.Sources : missed.HealthSources).Intersect(query.Reached).IsEmpty)
+            else if (!(isFromAbsence ? missed.Sources : counting).Intersect(query.Reached).IsEmpty)
             {
                 return Lag.NotReady;
             }
