@@ -108,13 +108,9 @@ internal sealed class LeaseClients : IExtension, IDisposable
         var configuration = setups.Get<DependencyResolverSetup>().HasValue
             ? DependencyResolver.For(_system).Resolver.GetService<IConfiguration>()
             : null;
-
-        // With addresses, the system's own client ignores the string, and may use another cluster.
-        var choice = Actors.Configuration.NodeFile.ListsReplicas(_system.Settings.Config)
-            ? null
-            : ClusterChoice.Of(_system);
         return configuration?.GetConnectionString(PaxiConnectionOptions.ConnectionStringName) is { Length: > 0 } text
-            ? new PaxiLeaseSetup(new PaxiConnectionOptions { ConnectionString = text, Choice = choice })
+            ? new PaxiLeaseSetup(
+                new PaxiConnectionOptions { ConnectionString = text, Choice = ClusterChoice.Of(_system, text) })
             : null;
     }
 

@@ -1,17 +1,22 @@
 using Akka.Actor;
+using Akka.Cluster.Hosting;
 using Akka.Coordination;
 using Akka.Hosting;
+using Akka.Remote.Hosting;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Caching;
 using Paxi.Configuration;
 using Paxi.Coordination;
 using Paxi.DistributedLock;
+using Paxi.Protocols;
+using Paxi.TestKit.Ports;
 using Xunit;
 
 namespace Paxi.Integrations.Tests;
@@ -38,6 +43,50 @@ public sealed class ConnectionStringTests(ReplicaFixture replica) : IClassFixtur
         var leases = LeaseProvider.Get(host.Services.GetRequiredService<ActorSystem>());
         Assert.True(await leases.GetLease("one", PaxiLease.ConfigPath, "ann").Acquire());
         await host.StopAsync();
+    }
+
+    /// <summary>The split-brain resolver also creates its lease before the embedded replica starts.</summary>
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task ALeaseUsesTheEntryBesideAnEmbeddedReplicaOfAnotherCluster()
+    {
+        int[] ports = [.. FreePorts.Take(2)];
+        Lease? lease = null;
+        using var application = await StartAsync(ports[0], akka => akka
+            .WithPaxiLease(new PaxiLeaseOption { OperationTimeout = Eventually.WaitTimeout })
+            .WithActors((system, _) => lease = LeaseProvider.Get(system).GetLease("one", PaxiLease.ConfigPath, "ann")));
+        using var servers = await StartAsync(ports[1], static _ => { });
+
+        Assert.True(await lease!.Acquire());
+
+        Assert.Equal("ann", await ClientOf(servers).GetStringAsync("akka/leases/one"));
+        await application.StopAsync();
+        await servers.StopAsync();
+
+        static PaxiClient ClientOf(IHost host) =>
+            PaxiExtension.Get(host.Services.GetRequiredService<ActorSystem>()).Client;
+
+        async Task<IHost> StartAsync(int port, Action<AkkaConfigurationBuilder> configure)
+        {
+            var builder = Builder($"127.0.0.1:{ports[1]}");
+            builder.Services.AddAkka("shop", akka =>
+            {
+                configure(akka);
+                akka.AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend)
+                    .WithRemoting("127.0.0.1", port)
+                    .WithClustering(new ClusterOptions { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{port}"] })
+                    .WithPaxi(new PaxiOptions
+                    {
+                        Self = new ReplicaId(1, 1),
+                        Protocol = ProtocolList.Find("paxos"),
+                        Settings = "journal = memory, client.timeout = 60s",
+                    });
+            });
+            var host = builder.Build();
+            await host.StartAsync();
+            await ClientOf(host).SetAsync("started", "yes");
+            return host;
+        }
     }
 
     [Theory]

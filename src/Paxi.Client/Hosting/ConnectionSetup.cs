@@ -43,7 +43,7 @@ internal sealed class ConnectionSetup(string connectionString, Action<PaxiConnec
         {
             ConnectionString = connectionString,
             Defaults = new Config(new HoconRoot(root)),
-            Choice = ClusterChoice.Of(system),
+            Choice = ClusterChoice.Of(system, connectionString),
         };
         configure?.Invoke(options);
         return options;
