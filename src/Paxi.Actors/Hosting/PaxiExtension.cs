@@ -370,9 +370,13 @@ public sealed partial class PaxiExtension : IExtension
 
     private PaxiClient StartClient()
     {
-        if (_self is null && SeparateClient.StartIfNeeded(_system) is { } separate)
+        if (_self is null)
         {
-            return separate;
+            Exposure.CheckWithoutReplica(_system);
+            if (SeparateClient.StartIfNeeded(_system) is { } separate)
+            {
+                return separate;
+            }
         }
 
         if (ConnectionSetup.FindGiven(_system) is not null)
@@ -384,11 +388,6 @@ public sealed partial class PaxiExtension : IExtension
 
         TransportCheck.Check(_system, _settings.Value, isReplica: false);
         var settings = _settings.Value;
-        if (_self is null)
-        {
-            Exposure.CheckWithoutReplica(settings, _system);
-        }
-
         _transport.Value.Probe = _self is null ? new AddressProbe(_system, settings) : null;
         var own = PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]);
         var transport = _self switch

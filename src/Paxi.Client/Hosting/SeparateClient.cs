@@ -20,7 +20,6 @@ internal static class SeparateClient
     {
         if (FindConnection(system) is { } connection)
         {
-            Exposure.CheckWithoutReplica($"configuration of the actor system {system.Name}", system);
             return Start(system, connection.OptionsFor(system).Connect);
         }
 

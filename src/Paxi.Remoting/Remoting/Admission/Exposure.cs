@@ -65,16 +65,12 @@ internal static class Exposure
 
     /// <summary>The check for a node without a replica. Its port also takes tokens if its system has users.</summary>
     /// <exception cref="ConfigurationException">The message gives the lines to add.</exception>
-    internal static void CheckWithoutReplica(PaxiSettings settings, ExtendedActorSystem system) =>
-        CheckWithoutReplica(settings.Source, system);
-
-    /// <inheritdoc cref="CheckWithoutReplica(PaxiSettings, ExtendedActorSystem)"/>
-    internal static void CheckWithoutReplica(string source, ExtendedActorSystem system)
+    internal static void CheckWithoutReplica(ExtendedActorSystem system)
     {
         if (RemoteAccess.Find(system) is { Control.IsOn: true } access)
         {
             var port = RemotingPort(system.Provider.DefaultAddress, system.Settings.Config);
-            RequireTls(access.Control.Rules, [port], source);
+            RequireTls(access.Control.Rules, [port], $"configuration of the actor system {system.Name}");
         }
     }
 
