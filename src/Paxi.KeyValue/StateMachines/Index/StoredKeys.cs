@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -9,6 +10,7 @@ namespace Paxi.Actors.StateMachines;
 /// The keys of a store with their versions, indexed by hash and by order, and their total size. No call pauses to
 /// reorganize all keys. Every change goes through this class, so that a captured snapshot stays intact.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "The caller of Capture disposes of the snapshot.")]
 internal sealed class StoredKeys
 {
     /// <summary>The estimated memory of a lock's key and lease in any protocol's indexes and tables.</summary>

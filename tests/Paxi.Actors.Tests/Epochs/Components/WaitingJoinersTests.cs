@@ -129,7 +129,7 @@ public sealed class WaitingJoinersTests : EpochComponentSpec
     }
 
     /// <summary>The voters of the joint epoch, once every replica has answered the probe.</summary>
-    private IEnumerable<ReplicaId> Proposed()
+    private ReplicaId[] Proposed()
     {
         Parts.Changer.NextEpoch();
         foreach (var id in Ids($"{ThreeZones} 4.1 4.2 4.3 5.1").Remove(A))
@@ -137,6 +137,6 @@ public sealed class WaitingJoinersTests : EpochComponentSpec
             Parts.Changer.OnNotice(new EpochNotice(id, Current));
         }
 
-        return Parts.Changer.NextEpoch()!.Voters;
+        return [.. Parts.Changer.NextEpoch()!.Voters];
     }
 }
