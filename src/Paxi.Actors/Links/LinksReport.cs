@@ -55,7 +55,7 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
 
         yield return (StatusKeys.Mismatched, MismatchedVoters(now));
 
-        // The paxi command of the previous release (da70e9b6) reads this list from a replica without a vote.
+        // The paxi command of release da70e9b6 reads this list from a replica without a vote.
         yield return (StatusKeys.Active, local.Guard?.Active(now) ?? []);
         yield return (StatusKeys.Unavailable, unavailable);
     }

@@ -30,7 +30,7 @@ internal enum StampFlags : byte
     CannotStore = 32,
 
     /// <summary>
-    /// Always set, because the previous release (da70e9b6) reads <see cref="Hears"/> only together with this flag.
+    /// Always set, because release da70e9b6 reads <see cref="Hears"/> only together with this flag.
     /// </summary>
     ReportsContact = 64,
 

@@ -23,7 +23,7 @@ internal static class FailureMarkers
     public const string Overloaded = "overloaded";
 
     /// <summary>
-    /// Occurs in the list of what a protocol without a total order offers. The previous release (da70e9b6) looks for
+    /// Occurs in the list of what a protocol without a total order offers. Release da70e9b6 looks for
     /// it.
     /// </summary>
     public const string ExpiringLocks = "locks that expire";

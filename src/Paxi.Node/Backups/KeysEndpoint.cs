@@ -23,14 +23,14 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
     public const string Path = "_paxi/keys";
     public const string ReplicaHeader = "Paxi-Replica";
 
-    /// <summary>See <see cref="KeyListing.EpochOf"/>. The previous release (da70e9b6) requires it.</summary>
+    /// <summary>See <see cref="KeyListing.EpochOf"/>. Release da70e9b6 requires it.</summary>
     public const string EpochHeader = "Paxi-Epoch";
 
     /// <summary>See <see cref="KeyListing.QuorumsOf"/>.</summary>
     public const string QuorumsHeader = "Paxi-Quorums";
 
     /// <summary>
-    /// A query parameter without which a server of the previous release (da70e9b6) sends no data of feature level 4.
+    /// A query parameter without which a server of release da70e9b6 sends no data of feature level 4.
     /// </summary>
     public const string Extended = "extended";
 

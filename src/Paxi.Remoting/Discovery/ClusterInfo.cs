@@ -185,7 +185,7 @@ internal sealed partial record ClusterInfo(
             json.WriteStartObject("sources");
             WriteKeys(json, "own", [.. Settings.Keys.Except(InheritedKeys)]);
 
-            // The previous release (da70e9b6) requires these two lists.
+            // Release da70e9b6 requires these two lists.
             WriteKeys(json, "deleted", []);
             WriteKeys(json, "untraced", []);
             json.WriteEndObject();

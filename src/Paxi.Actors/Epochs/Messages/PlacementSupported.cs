@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// The sender can enter an epoch with a placement. Replicas only answer it, because the previous release (da70e9b6)
+/// The sender can enter an epoch with a placement. Replicas only answer it, because release da70e9b6
 /// asks every voter before it proposes the first placement. The tags of the messages that are registered after it
 /// depend on its tag.
 /// </summary>

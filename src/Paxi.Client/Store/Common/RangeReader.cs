@@ -172,7 +172,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
     {
         var reply = await store.SendAsync(command, cancellationToken).ConfigureAwait(false);
 
-        // A replica of the previous release (da70e9b6) only says that it cannot decode the command.
+        // A replica of release da70e9b6 only says that it cannot decode the command.
         if (command.Descending && reply is { Store: null, FailureKind: FailureKind.Invalid })
         {
             var error = $"a descending scan needs every replica to be upgraded; the replica answered: {reply.Error}";

@@ -16,7 +16,7 @@ internal static class LockExpiry
 {
     /// <summary>
     /// The words for this feature in the list that a replica sends when it refuses a command that needs a total order.
-    /// Clients of the previous release (da70e9b6) look for them, so they must not change.
+    /// Clients of release da70e9b6 look for them, so they must not change.
     /// </summary>
     public const string Offer = FailureMarkers.ExpiringLocks;
 

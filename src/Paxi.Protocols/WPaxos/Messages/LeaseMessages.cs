@@ -40,7 +40,7 @@ namespace Paxi.Protocols.WPaxos;
 // quorums. A new process may join under the ID of a removed holder, and its promise says nothing about that holder. So
 // a leaving replica uses no lease, and a replica catches up for at least D before it gets a vote.
 //
-// Leases exist only in epochs with a placement. Other epochs may have replicas of the previous release (da70e9b6),
+// Leases exist only in epochs with a placement. Other epochs may have replicas of release da70e9b6,
 // which neither grants nor honors leases. A variant with its own quorums has no placement, and always has leases.
 
 /// <summary>Router → acceptor: extend my lease, and report the objects that I have lost.</summary>

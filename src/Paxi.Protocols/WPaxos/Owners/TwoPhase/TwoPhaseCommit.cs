@@ -1,4 +1,4 @@
-// The two-phase commit of feature level 6, which the previous release (da70e9b6) runs too. A cluster writes it until
+// The two-phase commit of feature level 6, which release da70e9b6 runs too. A cluster writes it until
 // `paxi upgrade finish`. At any level, a journal may have an unfinished one, which is then settled.
 //
 // The coordinator reserves the objects x < y < ... of a group T, and executes T as a dry run, as it does for a record
