@@ -24,6 +24,10 @@ public sealed class HoconLimitTests : ConfigurationFiles
     public void A_list_can_extend_itself() =>
         Assert.Equal(["x", "y"], HoconText.Parse("test", "a = [x]\na = ${a} [y]").GetStringList("a"));
 
+    [Fact]
+    public void A_list_replaces_a_section_that_was_set_to_null() =>
+        Assert.Equal(["x"], HoconText.Parse("test", "a { y = 1 }\na = null\na = [x] # note").GetStringList("a"));
+
     [Theory]
     [InlineData("a = ${a}x", "${a} refers to its own key, which has no earlier value")]
     [InlineData("a = ${b}\nb = ${a}", "is part of a cycle")]
@@ -48,6 +52,12 @@ public sealed class HoconLimitTests : ConfigurationFiles
     [InlineData("a { y = 2 }\na = ${b}", "${b} would be merged")]
     [InlineData("a { y = 2 }\na = ${b.x}", "${b.x} would be merged")]
     [InlineData("c { y = 2 }\na = ${b} ${c}", "${b} would be merged")]
+    [InlineData("b = [2]", "in b, a list follows a section")]
+    [InlineData("a = write [read]", "in a, there is text beside a list")]
+    [InlineData("a = [[read] write]", "in a, there is text beside a list")]
+    [InlineData("a = [read] write", "write is neither key = value")]
+    [InlineData("c = [read]\na = ${c} write", "the value with ${c} has text beside a list")]
+    [InlineData("a = ${b.x} [read]", "the value with ${b.x} has text beside a list")]
     public void A_merge_that_would_lose_keys_is_refused(string text, string problem) =>
         AssertRefused($"b {{ x = 1 }}\n{text}", problem);
 

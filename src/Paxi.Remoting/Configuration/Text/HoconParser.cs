@@ -133,6 +133,11 @@ internal sealed class HoconParser
             }
         }
 
+        if (HoconValues.HasTextBesideList(value))
+        {
+            throw Error("there is text beside a list; put every item in square brackets, or all of it in quotes");
+        }
+
         if (_tokens.IsComma())
         {
             _tokens.PullComma();
@@ -151,6 +156,8 @@ internal sealed class HoconParser
                 _references.Override(earlier);
                 ReadFields(ObjectOf(value), depth);
                 break;
+            case TokenType.ArrayStart when value.IsObject():
+                throw Error("a list follows a section; to replace the section, first set its key to null");
             case TokenType.ArrayStart:
                 value.AppendValue(ReadList(depth + 1));
                 break;

@@ -67,9 +67,6 @@ internal sealed class HoconReferences(HoconValue root)
         new($"{Show(reference)} would be merged with a section or another value of the same key, which is not "
             + "supported; write out the keys of that section, or put them into an included file");
 
-    private static bool IsBlank(IHoconElement part) =>
-        part is HoconLiteral text && string.IsNullOrWhiteSpace(text.Value);
-
     /// <summary>The element that stands for a value without references.</summary>
     private static IHoconElement ElementOf(HoconValue value)
     {
@@ -168,6 +165,7 @@ internal sealed class HoconReferences(HoconValue root)
         }
 
         RequireDepth(depth);
+        var firstReference = value.Values.Find(static part => part is HoconSubstitution) as HoconSubstitution;
         var extent = new Extent(Characters: 1, Values: 1, Levels: 0);
         for (var index = 0; index < value.Values.Count; index++)
         {
@@ -179,6 +177,12 @@ internal sealed class HoconReferences(HoconValue root)
                 HoconSubstitution reference => extent.With(Substitute(value, index, reference, depth)),
                 var text => extent with { Characters = extent.Characters + Math.Max(1, text.GetString().Length) },
             };
+        }
+
+        if (firstReference is not null && HoconValues.HasTextBesideList(value))
+        {
+            throw new FormatException(
+                $"the value with {Show(firstReference)} has text beside a list; put every item in square brackets");
         }
 
         RequireSize(extent.Characters);
@@ -193,7 +197,7 @@ internal sealed class HoconReferences(HoconValue root)
         var extent = Finish(target, depth + 1);
         _open.Pop();
         var isSection = target.IsObject() || value.IsObject();
-        if (isSection && value.Values.Exists(part => part != reference && !IsBlank(part)))
+        if (isSection && value.Values.Exists(part => part != reference && !HoconValues.IsBlank(part)))
         {
             throw CannotMerge(reference);
         }

@@ -15,6 +15,14 @@ internal static class HoconValues
     public static List<HoconValue>? ItemsOf(HoconValue value) =>
         value.IsObject() || value.IsString() ? null : [.. value.GetArray().Where(static item => item.Values.Count > 0)];
 
+    public static bool IsBlank(IHoconElement part) =>
+        part is HoconLiteral text && string.IsNullOrWhiteSpace(text.Value);
+
+    /// <summary>Akka reads such a value as its lists alone.</summary>
+    public static bool HasTextBesideList(HoconValue value) =>
+        value.Values.Exists(static part => part is HoconArray)
+        && value.Values.Exists(static part => part is HoconLiteral && !IsBlank(part));
+
     /// <summary>The start of a key or value, on one line, for a message.</summary>
     public static string Excerpt(string text) =>
         text.Length > 100 ? text[..100].ReplaceLineEndings(" ") + "…" : text.ReplaceLineEndings(" ");
