@@ -108,7 +108,8 @@ internal static class Exposure
         throw new ConfigurationException(
             $"{callers} could use {Show(open)}, but paxi.access does not say who may call. {tlsAdvice}, as in "
             + "paxi.access { token-file = FILE, users.replicas { token-file = FILE, may = [replicate] } }"
-            + $"{transportAdvice} (docs/operations/security.md). If you trust everyone who can connect, add "
+            + $"{transportAdvice}, and use TLS on every port that other machines can reach "
+            + "(docs/operations/security.md). If you trust everyone who can connect, add "
             + $"{OpenAccess.Setting} instead. During an upgrade, set the variable {OpenAccess.Variable}=read,write, "
             + $"because the previous release refuses that setting ({settings.Source})");
 
