@@ -17,6 +17,7 @@ public sealed class HoconLimitTests : ConfigurationFiles
     [InlineData("a = ${b} # note\nb { x = 1 }", "a.x", "1")]
     [InlineData("b = text\na = ${b}\na { x = 1 }", "a.x", "1")]
     [InlineData("b { x = 1 }\na = ${b}\na = 2", "a", "2")]
+    [InlineData("b { x = 1 }\na { y = 2 }\na = ${b.x}", "a", "1")]
     public void A_reference_has_its_standard_meaning(string text, string path, string value) =>
         Assert.Equal(value, HoconText.Parse("test", text).GetString(path));
 
@@ -43,15 +44,40 @@ public sealed class HoconLimitTests : ConfigurationFiles
     public void What_has_no_value_is_refused(string text, string problem) => AssertRefused(text, problem);
 
     [Theory]
-    [InlineData("a = ${b} { y = 2 }", "in a, a { follows a reference or another value")]
-    [InlineData("a = 1 c { y = 2 }", "in a, a { follows a reference or another value")]
-    [InlineData("a = ${b}\na.y = 2", "${b} would be merged")]
-    [InlineData("a = ${b}\na { y = 2 }", "${b} would be merged")]
-    [InlineData("a = ${b}\na = { y = 2 }", "${b} would be merged")]
-    [InlineData("c = ${b}\na = ${c}\na.y = 2", "${c} would be merged")]
-    [InlineData("a { y = 2 }\na = ${b}", "${b} would be merged")]
-    [InlineData("a { y = 2 }\na = ${b.x}", "${b.x} would be merged")]
-    [InlineData("c { y = 2 }\na = ${b} ${c}", "${b} would be merged")]
+    [InlineData("a = ${b} { y = 2 }", "x=1 y=2")]
+    [InlineData("a = ${b}\na.y = 2", "x=1 y=2")]
+    [InlineData("a = ${b}\na { x = 3 }", "x=3")]
+    [InlineData("a = ${b}\na = { y = ${a.x} }", "x=1 y=1")]
+    [InlineData("c = ${b}\na = ${c}\na.y = 2", "x=1 y=2")]
+    [InlineData("a { x = 3, y = 2 }\na = ${b}", "x=1 y=2")]
+    [InlineData("c { y = 2 }\na = ${b}\na = ${c}", "x=1 y=2")]
+    [InlineData("a = ${b}\na = null\na { y = 2 }", "y=2")]
+    [InlineData("c.s = ${b}\nd = ${c}\nd.s.y = 2\na = ${d.s}", "x=1 y=2")]
+    public void A_referenced_section_is_merged_and_stays_as_it_is(string text, string fields)
+    {
+        var config = HoconText.Parse("test", $"b {{ x = 1 }}\n{text}");
+
+        Assert.Equal((fields, "x=1"), (Fields("a"), Fields("b")));
+
+        string Fields(string path) => string.Join(' ', config.GetValue(path).GetObject().Items
+            .Select(static field => $"{field.Key}={field.Value.GetString()}").Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Merges_count_towards_the_limits()
+    {
+        var keys = string.Concat(Enumerable.Range(0, 5000).Select(static key => $"b.key{key} = 1\n"));
+        AssertRefused(keys + string.Concat(Enumerable.Repeat("a = ${b}\n", 5000)), "characters when");
+        AssertRefused("b.x.y = 1\n" + string.Concat(Enumerable.Repeat("a = ${b}\n", 5000)), "levels deep");
+        AssertRefused("a { b = ${a} { y = 1 } }", "levels deep");
+    }
+
+    [Theory]
+    [InlineData("a = { y = 2 } ${b.x}", "${b.x} is neither key = value")]
+    [InlineData("a = 1 c { y = 2 }", "in a, a { follows another value")]
+    [InlineData("a = ${b.x} c { y = 2 }", "in a, a { follows another value")]
+    [InlineData("c { y = 2 }\na = ${b} ${c}\na.z = 3", "${b} is a section")]
+    [InlineData("c { y = 2 }\na = ${b} ${c}", "${b} is a section")]
     [InlineData("b = [2]", "in b, a list follows a section")]
     [InlineData("a = write [read]", "in a, there is text beside a list")]
     [InlineData("a = [[read] write]", "in a, there is text beside a list")]

@@ -47,12 +47,16 @@ internal sealed class HoconParser
 
     private bool AtUnquotedText => _tokens.IsStartSimpleValue() && !_tokens.IsSpaceOrTab();
 
-    /// <summary>An object that the key already has is extended. Any other value is replaced.</summary>
+    private static bool CanPrecedeSection(HoconValue value) =>
+        value.IsObject()
+        || value.Values.FindAll(static part => !HoconValues.IsBlank(part)) is [] or [HoconSubstitution];
+
+    /// <summary>An object that the key already has is extended. Any other value is set aside.</summary>
     private HoconObject ObjectOf(HoconValue value)
     {
         if (!value.IsObject())
         {
-            _references.Override(value);
+            _references.SetAside(value);
             value.NewValue(new HoconObject());
         }
 
@@ -115,14 +119,7 @@ internal sealed class HoconParser
     /// <summary>Reads the parts of a value up to the end of their line, and a comma after them.</summary>
     private void ReadValue(HoconValue value, int depth)
     {
-        HoconValue? earlier = null;
-        if (value.Values.Count > 0 && !value.IsObject())
-        {
-            earlier = new HoconValue();
-            earlier.Values.AddRange(value.Values);
-            value.Clear();
-        }
-
+        var earlier = value.IsObject() ? null : _references.SetAside(value);
         _tokens.PullWhitespaceAndComments();
         while (AtValue)
         {
@@ -149,11 +146,9 @@ internal sealed class HoconParser
         var part = _tokens.PullValue();
         switch (part.Type)
         {
-            case TokenType.ObjectStart when value.Values.Count > 0 && !value.IsObject():
-                throw Error("a { follows a reference or another value; write out all keys of that section, "
-                    + "or put a comma before a new key");
+            case TokenType.ObjectStart when !CanPrecedeSection(value):
+                throw Error("a { follows another value; put a comma before a new key");
             case TokenType.ObjectStart:
-                _references.Override(earlier);
                 ReadFields(ObjectOf(value), depth);
                 break;
             case TokenType.ArrayStart when value.IsObject():

@@ -4,16 +4,21 @@ namespace Paxi.Actors.Configuration;
 
 /// <summary>
 /// Replaces the references of a parsed text, such as <c>${paxi.data}</c>, by their values, and enforces the limits on
-/// depth and expanded size. Each value is visited once, however often it is referenced. Standard HOCON merges a
-/// referenced section with other keys, but Akka's tree would drop one of the two, so that is refused.
+/// depth and expanded size. Each value is visited once, however often it is referenced. As in standard HOCON, a
+/// referenced section is merged with the other sections of its key. Akka's tree would drop one of them.
 /// </summary>
 internal sealed class HoconReferences(HoconValue root)
 {
+    /// <summary>A merged key takes the time and memory of about this many characters.</summary>
+    private const int MergeCost = 64;
+
     private readonly List<HoconSubstitution> _all = [];
-    private readonly List<HoconSubstitution> _overridden = [];
     private readonly Dictionary<HoconSubstitution, HoconValue> _targets = [];
     private readonly Dictionary<HoconSubstitution, HoconValue> _sections = [];
     private readonly Dictionary<HoconValue, Extent> _finished = [];
+
+    /// <summary>What a key had before its last value, the oldest first, until they are merged.</summary>
+    private readonly Dictionary<HoconValue, List<HoconValue>> _layers = [];
 
     /// <summary>The references that are being followed.</summary>
     private readonly Stack<HoconSubstitution> _open = [];
@@ -39,23 +44,37 @@ internal sealed class HoconReferences(HoconValue root)
                 $"{Show(reference)} refers to its own key, which has no earlier value; defaults cannot be referenced");
         }
 
+        if (value.IsObject())
+        {
+            SetAside(value);
+        }
+
         _all.Add(reference);
         value.AppendValue(reference);
     }
 
-    /// <summary>Notes that a section takes the place of this value.</summary>
-    public void Override(HoconValue? value) => _overridden.AddRange(value?.Values.OfType<HoconSubstitution>() ?? []);
+    /// <summary>Empties a value for its next assignment, which is merged with it if both are sections.</summary>
+    /// <returns>The former content; null if there was none.</returns>
+    public HoconValue? SetAside(HoconValue value)
+    {
+        if (value.Values.Count == 0)
+        {
+            return null;
+        }
 
-    /// <exception cref="FormatException">A reference has no value or is merged, or a limit is exceeded.</exception>
+        var earlier = new HoconValue();
+        earlier.Values.AddRange(value.Values);
+        value.Clear();
+        _layers.TryAdd(value, []);
+        _layers[value].Add(earlier);
+        return earlier;
+    }
+
+    /// <exception cref="FormatException">A reference has no valid value, or a limit is exceeded.</exception>
     public void Replace()
     {
         // A misspelled reference is an error even if a later line overrides its value.
         _all.ForEach(reference => TargetOf(reference));
-        if (_overridden.Find(reference => SectionOf(TargetOf(reference)).IsObject()) is { } extended)
-        {
-            throw CannotMerge(extended);
-        }
-
         Finish(root, depth: 0);
     }
 
@@ -63,9 +82,14 @@ internal sealed class HoconReferences(HoconValue root)
 
     private static string Show(HoconSubstitution reference) => $"${{{HoconValues.Excerpt(reference.Path)}}}";
 
-    private static FormatException CannotMerge(HoconSubstitution reference) =>
-        new($"{Show(reference)} would be merged with a section or another value of the same key, which is not "
-            + "supported; write out the keys of that section, or put them into an included file");
+    private static void RequireAlone(HoconSubstitution section, HoconValue value)
+    {
+        if (value.Values.Exists(part => part != section && !HoconValues.IsBlank(part)))
+        {
+            throw new FormatException($"{Show(section)} is a section, and has another value beside it; "
+                + "to merge sections, assign each of them on its own line");
+        }
+    }
 
     /// <summary>The element that stands for a value without references.</summary>
     private static IHoconElement ElementOf(HoconValue value)
@@ -114,8 +138,67 @@ internal sealed class HoconReferences(HoconValue root)
         return target;
     }
 
-    /// <summary>Follows a value that is a reference, so that a path can lead through it.</summary>
+    /// <summary>The value in which a path continues.</summary>
     private HoconValue SectionOf(HoconValue value)
+    {
+        Merge(value);
+        return Follow(value);
+    }
+
+    /// <summary>Joins the sections that a key was given since it last had another value. Later keys win.</summary>
+    private void Merge(HoconValue value)
+    {
+        if (!_layers.Remove(value, out var layers))
+        {
+            return;
+        }
+
+        var sections = new Stack<HoconObject>();
+        foreach (var layer in layers.Append(value).Reverse().TakeWhile(layer => Follow(layer).IsObject()))
+        {
+            if (layer.Values is [HoconSubstitution reference, ..])
+            {
+                RequireAlone(reference, layer);
+            }
+
+            sections.Push(Follow(layer).GetObject());
+        }
+
+        if (sections.Count < 2)
+        {
+            return;
+        }
+
+        var merged = new HoconObject();
+        foreach (var (key, field) in sections.SelectMany(static section => section.Items))
+        {
+            _added += key.Length + MergeCost;
+            RequireSize(_added);
+            merged.Items[key] = merged.Items.TryGetValue(key, out var earlier) ? Layered(key, earlier, field) : field;
+        }
+
+        value.NewValue(merged);
+    }
+
+    /// <summary>A new value, because the two are also parts of other sections, which must not change.</summary>
+    private HoconValue Layered(string key, HoconValue earlier, HoconValue later)
+    {
+        var layered = ReferenceTo(later);
+        _layers.Add(layered, [ReferenceTo(earlier)]);
+        return layered;
+
+        HoconValue ReferenceTo(HoconValue target)
+        {
+            var reference = new HoconSubstitution(key);
+            _targets.Add(reference, target);
+            var value = new HoconValue();
+            value.AppendValue(reference);
+            return value;
+        }
+    }
+
+    /// <summary>The value itself, or what it refers to.</summary>
+    private HoconValue Follow(HoconValue value)
     {
         if (value.Values is not [HoconSubstitution reference, ..])
         {
@@ -165,6 +248,7 @@ internal sealed class HoconReferences(HoconValue root)
         }
 
         RequireDepth(depth);
+        Merge(value);
         var firstReference = value.Values.Find(static part => part is HoconSubstitution) as HoconSubstitution;
         var extent = new Extent(Characters: 1, Values: 1, Levels: 0);
         for (var index = 0; index < value.Values.Count; index++)
@@ -196,10 +280,9 @@ internal sealed class HoconReferences(HoconValue root)
         Open(reference);
         var extent = Finish(target, depth + 1);
         _open.Pop();
-        var isSection = target.IsObject() || value.IsObject();
-        if (isSection && value.Values.Exists(part => part != reference && !HoconValues.IsBlank(part)))
+        if (target.IsObject())
         {
-            throw CannotMerge(reference);
+            RequireAlone(reference, value);
         }
 
         _added += extent.Characters;
