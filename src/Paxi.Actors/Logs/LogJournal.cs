@@ -9,8 +9,8 @@ namespace Paxi.Actors.Logs;
 /// <summary>
 /// The stored format of the log. <see cref="SnapshotJournal"/> has the format of its snapshots.
 /// <code>
+/// table 0   "outvoted"   1               a majority has another state, which must replace this replica's
 /// table 1   "truncated"  slot u64        the votes up to this slot are deleted, because a snapshot covers them
-/// table 1   "outvoted"   1               a majority has another state, which must replace this replica's
 /// table 2   slot         ballot u64, commit varint, count varint, payload        the vote in that slot
 /// </code>
 /// <c>commit</c> is the commit index at the time of the vote: every slot up to it is decided, and any stored vote in
@@ -23,6 +23,8 @@ internal static class LogJournal
 
     internal const byte LogTable = 2;
 
+    private const byte KernelTable = 0;
+
     /// <summary>Recovery fails if more consecutive slots than this are unreadable.</summary>
     private const int MaxConsecutiveDamaged = 4096;
 
@@ -34,16 +36,15 @@ internal static class LogJournal
     {
         ProtocolJournal.Reserve(journal, "the log", LogTable);
         ProtocolJournal.Reserve(journal, "the log", StateTable, TruncatedKey);
-        ProtocolJournal.Reserve(journal, "the log", StateTable, OutvotedKey);
         SnapshotJournal.Reserve(journal);
     }
 
     internal static bool ReadOutvotedMark(IJournalStore store) =>
-        store.ReadRange(StateTable, OutvotedKey, (byte[])[.. OutvotedKey, 0], waits: true).Any();
+        store.ReadRange(KernelTable, OutvotedKey, (byte[])[.. OutvotedKey, 0], waits: true).Any();
 
     internal static JournalWrite OutvotedMark(bool isSet) => isSet
-        ? JournalWrite.Put(StateTable, OutvotedKey, (byte[])[1]).OfLog()
-        : JournalWrite.Delete(StateTable, OutvotedKey).OfLog();
+        ? JournalWrite.Put(KernelTable, OutvotedKey, (byte[])[1]).OfLog()
+        : JournalWrite.Delete(KernelTable, OutvotedKey).OfLog();
 
     /// <summary>Returns the write that stores a vote together with the commit index.</summary>
     public static JournalWrite Vote(long slot, Ballot ballot, long commit, Batch batch)
