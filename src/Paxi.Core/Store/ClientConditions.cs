@@ -17,8 +17,8 @@ internal static class ClientConditions
         + "record of the lock; to test that a leadership lasts, use Condition.CreatedAt(leader.Key, fence)";
 
     /// <summary>
-    /// The fence of such a lock is at least the wall time in microseconds. A lower number is left as it is, because it
-    /// can be the revision of an ordinary key with the same suffix.
+    /// The fence of such a lock is at least the wall time in microseconds. A lower number can only be the revision in
+    /// which the shared key was created, and a condition on that would hold under every later leader.
     /// </summary>
     private const long MinFence = 1L << 40;
 
@@ -76,6 +76,7 @@ internal static class ClientConditions
         { Field: EntryField.Value, Relation: Relation.Equal or Relation.NotEqual } =>
             LockRecord.Parse(condition.Value) is null,
         { Field: EntryField.CreateRevision, Number: >= MinFence } => condition.Relation != Relation.Equal,
+        { Field: EntryField.CreateRevision, Number: > 0 } => true,
         _ => MissingRevisions.IsMissing(condition.Number),
     };
 

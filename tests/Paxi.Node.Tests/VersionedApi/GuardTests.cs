@@ -55,6 +55,7 @@ public sealed class GuardTests(ApiReplicas replicas) : IClassFixture<ApiReplicas
         [
             Condition.Present(leader.Key), Condition.Holds(leader.Key, leader.Value),
             Condition.ModifiedAt(leader.Key, leader.ModRevision),
+            Condition.CreatedAt(leader.Key, (await api.Client.GetEntryAsync(leader.Key))!.CreateRevision),
         ];
 
         foreach (var guard in guards)

@@ -42,9 +42,10 @@ public sealed class LocalityTests(ITestOutputHelper output)
         using var cluster = new ThreeRegionCluster("owners.idle = 1s");
         cluster.Do(California, new Conditional([], [new Put(Lock, new byte[1])], []));
         cluster.Do(California, Write(key));
+        var isHeld = new Condition(KeyRange.Of(Lock), EntryField.Value, Relation.Greater);
         for (var write = 0; write < writes; write++)
         {
-            cluster.Do(Virginia, new Conditional([Condition.Present(Lock)], [new Put(key, new byte[1])], []));
+            cluster.Do(Virginia, new Conditional([isHeld], [new Put(key, new byte[1])], []));
             cluster.Advance(pause);
         }
 
