@@ -15,8 +15,12 @@ internal sealed class SavedLocks
     /// <summary>The names below which there are keys with a lease that belong to no lock.</summary>
     private readonly HashSet<string> _namesWithData = new(StringComparer.Ordinal);
 
-    /// <summary>Whether a lock is held in the layout without a total order.</summary>
-    public bool HasHeldRecords { get; private set; }
+    /// <summary>The locks that are held in the layout without a total order.</summary>
+    private readonly HashSet<string> _heldRecords = new(StringComparer.Ordinal);
+
+    public bool HasHeldRecords => _heldRecords.Count > 0;
+
+    public bool HasQueues => _queues.Count > 0;
 
     public bool HasWaiters { get; private set; }
 
@@ -29,7 +33,11 @@ internal sealed class SavedLocks
 
     public void Add(ExportedKey entry)
     {
-        HasHeldRecords |= entry.FindHeldRecord() is not null;
+        if (entry.FindHeldRecord() is not null)
+        {
+            _heldRecords.Add(entry.Key[..^LockWrites.StateSuffix.Length]);
+        }
+
         if (!entry.IsOfLock)
         {
             if (entry.IsLeased && entry.Key.Contains('/'))
@@ -55,6 +63,18 @@ internal sealed class SavedLocks
     }
 
     public bool HasQueue(string name) => _queues.ContainsKey(name);
+
+    /// <summary>Whether the key would be in the queue that replaces a held record.</summary>
+    public bool WouldContend(ExportedKey entry)
+    {
+        var name = entry.Key[..Math.Max(entry.Key.LastIndexOf('/'), 0)];
+
+        // An Akka lease gets no queue, and a record beside a queue is not restored.
+        return _heldRecords.Contains(name) && !LockWrites.IsAkkaLease(name) && !HasQueue(name);
+    }
+
+    /// <summary>Whether the key is taken for a place in a queue, although it may be ordinary data.</summary>
+    public bool MayBeData(ExportedKey entry) => entry.IsQueued && !IsOnlyInQueue(entry);
 
     public bool IsWaiter(ExportedKey entry) => QueueOf(entry) is { } queue && queue.Holder != entry.Key;
 

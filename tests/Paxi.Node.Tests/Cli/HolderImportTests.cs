@@ -121,6 +121,33 @@ public sealed class HolderImportTests : CommandLineSpec
         Assert.Equal("v", await replica.Client.GetStringAsync("s/4000000000000001"));
     }
 
+    [Theory]
+    [InlineData("import")]
+    [InlineData("restore --overwrite")]
+    public async Task A_key_that_would_replace_the_holder_is_refused_before_any_write(string verb)
+    {
+        await using var replica = await StartAsync("paxos");
+        var ran = await RunAsync($"{verb} {FileBeside("job/config")}");
+
+        Assert.Matches("^1 .*the key job/config would take the place of the holder", $"{ran.Status} {ran.Error}");
+        Assert.Null(await replica.Client.GetStringAsync("job/config"));
+        Assert.Equal(0, (await RunAsync($"{verb} {FileBeside("job/config/deeper")}")).Status);
+        await AssertLeadsAsync("ann");
+
+        string FileBeside(string key) => FileWith(0, $$"""{"key":"{{key}}","value":"v"}""", Record("job", holder: 1));
+    }
+
+    [Theory]
+    [InlineData(EtcdLease, true)]
+    [InlineData(LockLease, false)]
+    public async Task A_lock_that_may_be_data_is_reported(string lease, bool warns)
+    {
+        await using var replica = await StartAsync("m2paxos");
+        var ran = await RunAsync("import", FileWith(9, Queued($"{lease}1", "ann")));
+
+        Assert.Equal((0, warns), (ran.Status, ran.Error.Contains("may hold a lock", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task A_lock_that_does_not_fit_into_a_record_is_refused_before_any_write()
     {

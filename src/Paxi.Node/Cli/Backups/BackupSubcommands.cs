@@ -197,7 +197,7 @@ internal static class BackupSubcommands
                 ClusterLimits.ReportDifferences(context.Error, limits, current);
             }
 
-            var preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);
+            var preparation = new RestorePreparation(context, cluster, protocol, summary, source);
             preparation.CheckFile(timeToLive);
             var lockFloor = await preparation.BeforeRestoreAsync(call, placement, cancellation);
             var holders = await preparation.CreateHolderImportAsync(call, lockFloor, timeToLive, cancellation);

@@ -77,7 +77,7 @@ internal static class ImportSubcommand
         {
             var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
             var hasNoOrder = !protocol.HasTotalOrder;
-            var preparation = new RestorePreparation(context, cluster, protocol, summary, source.Needs);
+            var preparation = new RestorePreparation(context, cluster, protocol, summary, source);
             preparation.CheckFile(timeToLive);
             var floor = await preparation.BeforeImportAsync(call, keepsRevisions, cancellation);
             holders = await preparation.CreateHolderImportAsync(call, floor, timeToLive, cancellation);

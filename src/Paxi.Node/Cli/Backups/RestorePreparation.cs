@@ -18,8 +18,9 @@ namespace Paxi.Node.Cli;
 /// own revision, so the cluster's floors are raised: the lower bounds of all new revisions and fencing tokens.
 /// </remarks>
 internal sealed class RestorePreparation(
-    CliContext context, IClusterAccess cluster, ClusterProtocol protocol, ExportSummary summary, ExportNeeds needs)
+    CliContext context, IClusterAccess cluster, ClusterProtocol protocol, ExportSummary summary, ExportSource source)
 {
+    private readonly ExportNeeds _needs = source.Needs;
     private ClusterFloors? _floors;
 
     /// <summary>Whether it is a restore, or an import into a new, empty cluster.</summary>
@@ -47,7 +48,7 @@ internal sealed class RestorePreparation(
     /// <exception cref="PaxiFailedException">It cannot.</exception>
     public void CheckFile(TimeSpan? timeToLive)
     {
-        if (needs.WhyTotalOrder is { } sizeProblem && !protocol.HasTotalOrder)
+        if (_needs.WhyTotalOrder is { } sizeProblem && !protocol.HasTotalOrder)
         {
             throw Failed(sizeProblem);
         }
@@ -62,13 +63,15 @@ internal sealed class RestorePreparation(
         if (protocol.HasTotalOrder)
         {
             CheckSharedLeases();
+            CheckKeysBelowLocks();
         }
         else
         {
             CheckLeasesOfSingleKeys();
+            ReportAssumedLocks();
         }
 
-        if (needs.Locks.WithUnknownLeader.ToList() is [var election, ..] all)
+        if (_needs.Locks.WithUnknownLeader.ToList() is [var election, ..] all)
         {
             var others = all.Count > 1 ? $" and {all.Count - 1} more" : "";
             Warn($"The file does not show the leader of the election {Shown(election)}{others}. "
@@ -87,9 +90,9 @@ internal sealed class RestorePreparation(
             command => RepeatedWrite.SendAsync(
                 () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation),
             floor);
-        return new(needs.Locks, leases, locks, floor)
+        return new(_needs.Locks, leases, locks, floor)
         {
-            ConvertsRecords = protocol.HasTotalOrder && needs.Locks.HasHeldRecords
+            ConvertsRecords = protocol.HasTotalOrder && _needs.Locks.HasHeldRecords
                 && !await ClusterProtocol.HasRevisionsOffAsync(call, cluster, cancellation),
             IsClusterInUse = !_isIntoNewCluster,
             SavedRevision = summary.Revision,
@@ -201,16 +204,36 @@ internal sealed class RestorePreparation(
 
     private void CheckSharedLeases()
     {
-        if (needs.MostKeysOfOneLease > StoreLimits.LeaseKeys)
+        if (_needs.MostKeysOfOneLease > StoreLimits.LeaseKeys)
         {
             throw Failed($"a lease has at most {StoreLimits.LeaseKeys} keys, and one in the file has "
-                + $"{needs.MostKeysOfOneLease}; remove \"lease\" from their lines to give each key its own TTL");
+                + $"{_needs.MostKeysOfOneLease}; remove \"lease\" from their lines to give each key its own TTL");
+        }
+    }
+
+    /// <summary>With a total order, any key directly below the name of a lock is a contender, and would lead.</summary>
+    private void CheckKeysBelowLocks()
+    {
+        if (_needs.Locks.HasHeldRecords && source.Entries().FirstOrDefault(_needs.Locks.WouldContend) is { } entry)
+        {
+            throw Failed($"the protocol has a total order, so the key {Shown(entry.Key)} would take the place of the "
+                + "holder of the lock above it; use a cluster of wpaxos, or rename that key or release the lock, and "
+                + "save the keys again");
+        }
+    }
+
+    private void ReportAssumedLocks()
+    {
+        if (_needs.Locks.HasQueues && source.Entries().FirstOrDefault(_needs.Locks.MayBeData) is { } entry)
+        {
+            Warn($"Keys that are named after their lease, such as {Shown(entry.Key)}, may hold a lock. Their prefix "
+                + $"therefore also gets the key {LockWrites.StateSuffix[1..]}. Delete it if the prefix is no lock.");
         }
     }
 
     private void CheckLeasesOfSingleKeys()
     {
-        var longest = needs.LongestTimeToLive;
+        var longest = _needs.LongestTimeToLive;
         var limit = KeyLeases.TimeToLiveOf(KeyLeases.NewId(StoreLimits.MaxTimeToLive, random: 0));
         if (longest > limit)
         {
@@ -218,15 +241,15 @@ internal sealed class RestorePreparation(
                 + $"a key would get {longest.TotalSeconds:F0}; use a cluster of paxos, or a shorter TTL");
         }
 
-        if (needs.Locks.TooLargeForRecord is { } name)
+        if (_needs.Locks.TooLargeForRecord is { } name)
         {
             throw Failed($"the protocol has no total order, and the name or the value of the lock {Shown(name)} is too "
                 + "long for it; use a cluster of paxos, or a file in which that lock is not held");
         }
 
-        if (needs.SharedLeases > 0)
+        if (_needs.SharedLeases > 0)
         {
-            Warn($"The protocol has no total order, so keys cannot share a lease, as they do in {needs.SharedLeases} "
+            Warn($"The protocol has no total order, so keys cannot share a lease, as they do in {_needs.SharedLeases} "
                 + "of the file's leases. Each key gets its own lease with the same TTL, and expires on its own.");
         }
     }
@@ -325,5 +348,5 @@ internal sealed class RestorePreparation(
     }
 
     private Task CheckQuotaAsync(CancellationToken cancellation) =>
-        RestoreQuota.CheckAsync(cluster, RestoreQuota.NeededBy(needs, protocol), cancellation);
+        RestoreQuota.CheckAsync(cluster, RestoreQuota.NeededBy(_needs, protocol), cancellation);
 }
