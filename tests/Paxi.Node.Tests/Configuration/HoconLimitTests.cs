@@ -52,6 +52,8 @@ public sealed class HoconLimitTests : ConfigurationFiles
     [InlineData("a { x = 3, y = 2 }\na = ${b}", "x=1 y=2")]
     [InlineData("c { y = 2 }\na = ${b}\na = ${c}", "x=1 y=2")]
     [InlineData("a = ${b}\na = null\na { y = 2 }", "y=2")]
+    [InlineData("c.s = ${b}\nd = ${c}\nd.s = null\nd.s { y = 2 }\na = ${d.s}", "y=2")]
+    [InlineData("c.s.z = 3\nd = ${c}\nd.s = null\nd.s = ${b}\na = ${d.s}", "x=1")]
     [InlineData("c.s = ${b}\nd = ${c}\nd.s.y = 2\na = ${d.s}", "x=1 y=2")]
     public void A_referenced_section_is_merged_and_stays_as_it_is(string text, string fields)
     {
@@ -61,6 +63,17 @@ public sealed class HoconLimitTests : ConfigurationFiles
 
         string Fields(string path) => string.Join(' ', config.GetValue(path).GetObject().Items
             .Select(static field => $"{field.Key}={field.Value.GetString()}").Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Null_removes_an_inherited_key() =>
+        Assert.Null(HoconText.Parse("test", "b.x = 1\na = ${b}\na.x = null").GetValue("a.x").GetString());
+
+    [Fact]
+    public void A_section_does_not_grow_with_its_assignments()
+    {
+        var config = HoconText.Parse("test", string.Concat(Enumerable.Repeat("a = {} \n", 100)));
+        Assert.Single(config.GetValue("a").Values);
     }
 
     [Fact]
@@ -74,6 +87,7 @@ public sealed class HoconLimitTests : ConfigurationFiles
 
     [Theory]
     [InlineData("a = { y = 2 } ${b.x}", "${b.x} is neither key = value")]
+    [InlineData("a = ${b.x} { y = 2 }", "a { follows ${b.x}, which is no section")]
     [InlineData("a = 1 c { y = 2 }", "in a, a { follows another value")]
     [InlineData("a = ${b.x} c { y = 2 }", "in a, a { follows another value")]
     [InlineData("c { y = 2 }\na = ${b} ${c}\na.z = 3", "${b} is a section")]

@@ -124,9 +124,12 @@ internal sealed class HoconParser
         while (AtValue)
         {
             ReadPart(value, earlier, depth);
-            if (_tokens.IsSpaceOrTab())
+            var blank = _tokens.IsSpaceOrTab() ? _tokens.PullSpaceOrTab().Value : null;
+
+            // A section outlasts its assignment, so it would collect the blanks of all of them.
+            if (blank is not null && !value.IsObject())
             {
-                value.AppendValue(new HoconLiteral { Value = _tokens.PullSpaceOrTab().Value });
+                value.AppendValue(new HoconLiteral { Value = blank });
             }
         }
 
@@ -149,6 +152,7 @@ internal sealed class HoconParser
             case TokenType.ObjectStart when !CanPrecedeSection(value):
                 throw Error("a { follows another value; put a comma before a new key");
             case TokenType.ObjectStart:
+                _references.RequireSection(value);
                 ReadFields(ObjectOf(value), depth);
                 break;
             case TokenType.ArrayStart when value.IsObject():

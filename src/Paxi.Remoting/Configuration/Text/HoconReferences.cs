@@ -13,12 +13,16 @@ internal sealed class HoconReferences(HoconValue root)
     private const int MergeCost = 64;
 
     private readonly List<HoconSubstitution> _all = [];
+    private readonly List<HoconSubstitution> _extended = [];
     private readonly Dictionary<HoconSubstitution, HoconValue> _targets = [];
     private readonly Dictionary<HoconSubstitution, HoconValue> _sections = [];
     private readonly Dictionary<HoconValue, Extent> _finished = [];
 
     /// <summary>What a key had before its last value, the oldest first, until they are merged.</summary>
     private readonly Dictionary<HoconValue, List<HoconValue>> _layers = [];
+
+    /// <summary>Sections that follow another value, such as null. They inherit no keys from before it.</summary>
+    private readonly HashSet<HoconValue> _restarted = [];
 
     /// <summary>The references that are being followed.</summary>
     private readonly Stack<HoconSubstitution> _open = [];
@@ -53,6 +57,9 @@ internal sealed class HoconReferences(HoconValue root)
         value.AppendValue(reference);
     }
 
+    /// <summary>Notes that a section follows this value on its line.</summary>
+    public void RequireSection(HoconValue value) => _extended.AddRange(value.Values.OfType<HoconSubstitution>());
+
     /// <summary>Empties a value for its next assignment, which is merged with it if both are sections.</summary>
     /// <returns>The former content; null if there was none.</returns>
     public HoconValue? SetAside(HoconValue value)
@@ -75,6 +82,11 @@ internal sealed class HoconReferences(HoconValue root)
     {
         // A misspelled reference is an error even if a later line overrides its value.
         _all.ForEach(reference => TargetOf(reference));
+        if (_extended.Find(reference => !SectionOf(TargetOf(reference)).IsObject()) is { } extended)
+        {
+            throw new FormatException($"a {{ follows {Show(extended)}, which is no section; remove one of them");
+        }
+
         Finish(root, depth: 0);
     }
 
@@ -154,19 +166,32 @@ internal sealed class HoconReferences(HoconValue root)
         }
 
         var sections = new Stack<HoconObject>();
-        foreach (var layer in layers.Append(value).Reverse().TakeWhile(layer => Follow(layer).IsObject()))
+        var isRestarted = false;
+        foreach (var layer in layers.Append(value).Reverse().TakeWhile(_ => !isRestarted))
         {
+            var section = Follow(layer);
+            isRestarted = !section.IsObject() || _restarted.Contains(section);
+            if (!section.IsObject())
+            {
+                break;
+            }
+
             if (layer.Values is [HoconSubstitution reference, ..])
             {
                 RequireAlone(reference, layer);
             }
 
-            sections.Push(Follow(layer).GetObject());
+            sections.Push(section.GetObject());
         }
 
-        if (sections.Count < 2)
+        if (sections.Count == 0)
         {
             return;
+        }
+
+        if (isRestarted)
+        {
+            _restarted.Add(value);
         }
 
         var merged = new HoconObject();
@@ -183,6 +208,12 @@ internal sealed class HoconReferences(HoconValue root)
     /// <summary>A new value, because the two are also parts of other sections, which must not change.</summary>
     private HoconValue Layered(string key, HoconValue earlier, HoconValue later)
     {
+        // Text, null or a list replaces the earlier value.
+        if (later.Values is not [HoconObject or HoconSubstitution, ..])
+        {
+            return later;
+        }
+
         var layered = ReferenceTo(later);
         _layers.Add(layered, [ReferenceTo(earlier)]);
         return layered;
