@@ -43,11 +43,17 @@ public readonly record struct BatchView(int Count, UInt128 Digest)
         return new BatchView(batch.Count, hash.Value) { Share = known.Kind, Payload = DigestOf(batch.Payload.Span) };
     }
 
-    /// <summary>A command has the same digest with a gateway's wrapper and without it.</summary>
+    /// <summary>A command has the same digest with a gateway's wrapper and flag, and without them.</summary>
     internal static UInt128 DigestOf(ReadOnlySpan<byte> bytes)
     {
+        var command = StoreBodies.Unwrapped(bytes);
+        if (command is [(byte)StoreCode.MarkedConditional, StoreBodies.ReportsRevisionsFlag, .. var branches])
+        {
+            command = (byte[])[(byte)StoreCode.MarkedConditional, 0, .. branches];
+        }
+
         var hash = default(TraceHash);
-        hash.Add(StoreBodies.Unwrapped(bytes));
+        hash.Add(command);
         return hash.Value;
     }
 

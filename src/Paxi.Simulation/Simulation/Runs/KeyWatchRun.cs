@@ -104,7 +104,7 @@ internal sealed class KeyWatchRun
                 var (last, newest) = (_check.LastOf(number, key), _newest[key]);
 
                 // A write with an unknown outcome can create a key after the probe has found it absent.
-                if (last > 0 && newest.Revision == 0 && !_check.IsDeleted(number, key)
+                if (last > 0 && newest.Revision <= 0 && !_check.IsDeleted(number, key)
                     && !_history.HasValueSince(key, _askedAt[key]))
                 {
                     return $"watcher {number} has not received the delete of {key}, which a sweep has erased";
