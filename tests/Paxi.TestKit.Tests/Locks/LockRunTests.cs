@@ -1,4 +1,3 @@
-using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
@@ -40,7 +39,7 @@ public sealed class LockRunTests(ITestOutputHelper output)
         ["the guard only checks that the key exists"] = new()
         {
             Command = command => command is { When: [var guard], Then: [Put { WantsPrevious: true }] }
-                ? command with { When = [Condition.Present(Encoding.UTF8.GetString(guard.Range.Start.Span))] }
+                ? command with { When = [new Condition(guard.Range, EntryField.Value, Relation.Greater)] }
                 : command,
         },
         ["the leader is read from any replica"] = new()
