@@ -125,9 +125,13 @@ internal sealed class WPaxosProtocol : IProtocol
     public void RegisterMessages(WireRegistry registry)
     {
         WPaxosWire.Register(registry);
+        TransactionWire.Register(registry);
+        ReadWire.Register(registry);
+        CatchUpWire.Register(registry);
+        SyncWire.Register(registry);
         if (Promises.ErasesKeys)
         {
-            WPaxosWire.RegisterSweep(registry);
+            SweepWire.Register(registry);
         }
     }
 

@@ -10,7 +10,7 @@ using Plants = System.Collections.Immutable.ImmutableDictionary<string, Paxi.Pro
 namespace Paxi.Protocols.Tests.Planted;
 
 /// <summary>
-/// Each bug breaks one rule of "Transactions" in <c>WPaxosMessages.cs</c>. <c>PartCounterexampleTests</c> has a
+/// Each bug breaks one rule of "Transactions" in <c>TransactionMessages.cs</c>. <c>PartCounterexampleTests</c> has a
 /// schedule for each. The swarm must also find those in <see cref="All"/>, which shows that its faults leave
 /// transactions with only some of their parts.
 /// </summary>

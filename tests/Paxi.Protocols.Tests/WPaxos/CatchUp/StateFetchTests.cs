@@ -34,7 +34,7 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
     {
         Tell(new CompareTables(Second));
         Assert.Single(Sent<TableRequest>(Second));
-        var digests = new ulong[WPaxosWire.Buckets];
+        var digests = new ulong[CatchUpWire.Buckets];
         digests[7] = 1;
         Receive(new TableDigests(Second, digests));
         Receive(new TableEntries(Second, 7, IsLast: true, [At("", 1), At("x", 1)]));
@@ -64,7 +64,7 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
     public void A_comparison_asks_for_the_next_page_of_a_bucket()
     {
         Tell(new CompareTables(Second));
-        var digests = new ulong[WPaxosWire.Buckets];
+        var digests = new ulong[CatchUpWire.Buckets];
         digests[7] = 1;
         Receive(new TableDigests(Second, digests));
         Receive(new TableEntries(Second, 7, IsLast: false, [At("x", 1)]));
@@ -98,7 +98,7 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
 
         void ListX()
         {
-            var digests = new ulong[WPaxosWire.Buckets];
+            var digests = new ulong[CatchUpWire.Buckets];
             digests[7] = 1;
             Receive(new TableDigests(Second, digests));
             Receive(new TableEntries(Second, 7, IsLast: true, [At("x", 1)]));

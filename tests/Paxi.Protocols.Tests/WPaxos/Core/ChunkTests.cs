@@ -61,7 +61,7 @@ public sealed class ChunkTests : RoleSpec
         {
             Receive(new HoldingsRequest(Third, 1, index, after));
             var chunk = Assert.Single(Sent<Holdings>());
-            Assert.True(Validation.AreHoldings(chunk));
+            Assert.True(chunk.AreValid());
             Assert.InRange(chunk.SizeHint, 0, SystemConfiguration.MaxFrameBytes - 4096);
             slots.Add(string.Join(", ", chunk.Objects.Select(static held => $"{held.Object} {Slots(held.Votes)}")));
             if (chunk.IsLast)

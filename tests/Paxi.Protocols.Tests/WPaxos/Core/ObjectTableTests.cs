@@ -58,7 +58,7 @@ public sealed class ObjectTableTests
             else
             {
                 table.Advance(new Place(Key(number), default, slots[number] = step), isDirty: false);
-                table.Read(random.Next(WPaxosWire.Buckets), default, 1, 1);
+                table.Read(random.Next(CatchUpWire.Buckets), default, 1, 1);
             }
         }
 
@@ -66,7 +66,7 @@ public sealed class ObjectTableTests
         slots.ToList().ForEach(pair => fresh.Advance(new Place(Key(pair.Key), default, pair.Value), isDirty: false));
         Assert.Equal((fresh.Objects, fresh.Slots, fresh.Digest), (table.Objects, table.Slots, table.Digest));
         Assert.Equal(fresh.Digests(), table.Digests());
-        Assert.All(Enumerable.Range(0, WPaxosWire.Buckets), bucket => Assert.Equal(
+        Assert.All(Enumerable.Range(0, CatchUpWire.Buckets), bucket => Assert.Equal(
             fresh.Read(bucket, default, 1000, 1 << 20).Places, table.Read(bucket, default, 1000, 1 << 20).Places));
     }
 
@@ -95,7 +95,7 @@ public sealed class ObjectTableTests
         }
 
         var read = new List<Place>();
-        for (var bucket = 0; bucket < WPaxosWire.Buckets; bucket++)
+        for (var bucket = 0; bucket < CatchUpWire.Buckets; bucket++)
         {
             var first = read.Count;
             bool isLast;

@@ -276,7 +276,7 @@ public sealed class WPaxosWireTests : IDisposable
             new RangeQuestion(s_from, ulong.MaxValue, new ScanKeys(KeyRange.Prefix("x")) { Limit = 7, KeysOnly = true }),
             new RangeAnswer(s_from, ulong.MaxValue, 3, [new(key, 0, null), new(other, 2, [4]) { Digest = 5 }], other),
             new TableRequest(s_from, -1, default),
-            new TableRequest(s_from, WPaxosWire.Buckets - 1, other),
+            new TableRequest(s_from, CatchUpWire.Buckets - 1, other),
             new TableDigests(s_from, [1, ulong.MaxValue]),
             new TableEntries(s_from, 9, true, places),
             new Announced(s_from, ulong.MaxValue, 14, ulong.MaxValue, HasCaughtUp: true),

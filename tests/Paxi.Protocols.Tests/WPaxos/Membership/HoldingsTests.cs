@@ -128,7 +128,7 @@ public sealed class HoldingsTests() : RoleSpec("acceptor", protocol: WPaxosProto
     {
         Receive(new HoldingsRequest(s_newcomer, 1, index, after));
         var chunk = Assert.Single(Sent<Holdings>(s_newcomer));
-        Assert.True(Validation.AreHoldings(chunk));
+        Assert.True(chunk.AreValid());
         return chunk;
     }
 

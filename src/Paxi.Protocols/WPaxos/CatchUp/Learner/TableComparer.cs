@@ -81,7 +81,7 @@ internal sealed class TableComparer(
     public void OnDigests(TableDigests digests)
     {
         if (_comparison is not { } comparison || digests.From != comparison.Peer
-            || digests.Buckets.Count != WPaxosWire.Buckets || !comparison.Asked.Remove(AllDigests))
+            || digests.Buckets.Count != CatchUpWire.Buckets || !comparison.Asked.Remove(AllDigests))
         {
             return;
         }

@@ -98,14 +98,6 @@ internal sealed record Offer(Proposal Proposal, bool HasQueuedCommands) : INoSer
     public bool IsJoint { get; init; }
 }
 
-/// <summary>Owner → router: answer these reads, if the acceptors confirm that nobody has a higher ballot.</summary>
-/// <param name="Place">
-/// The ballot in which this replica owns the object, and the slot after the last decided one.
-/// </param>
-/// <param name="HasNewSlot">Whether a slot after those that phase 1 found is decided in that ballot.</param>
-internal sealed record OfferRead(Place Place, OwnedRequest Request, bool HasNewSlot)
-    : INoSerializationVerificationNeeded;
-
 /// <summary>Router → owner: a quorum has voted for the proposal in that slot.</summary>
 /// <param name="Notified">The members that were asked for a vote.</param>
 internal sealed record SlotDecided(Ballot Ballot, long Slot, VoteSet Notified) : INoSerializationVerificationNeeded;

@@ -29,32 +29,6 @@ internal static class Validation
         return accepts.Proposals.Count > 0;
     }
 
-    /// <summary>Whether the votes are valid for any replica's ballots, and sorted by slot within each object.</summary>
-    public static bool AreHoldings(Holdings holdings)
-    {
-        foreach (var holding in holdings.Objects)
-        {
-            var last = holding.Truncated;
-            if (last is < 0 or > MaxSlot || holding.Ballot.Counter >= Ballot.LargestCounter)
-            {
-                return false;
-            }
-
-            foreach (var vote in holding.Votes)
-            {
-                if (!IsProposal(vote, vote.Place.Ballot.Owner) || vote.Place.Object != holding.Object
-                    || vote.Place.Slot <= last)
-                {
-                    return false;
-                }
-
-                last = vote.Place.Slot;
-            }
-        }
-
-        return holdings is { NextIndex: >= 0, NextAfter: >= 0 };
-    }
-
     public static bool IsProposal(Proposal proposal, ReplicaId from)
     {
         if (!IsPlace(proposal.Place, from))

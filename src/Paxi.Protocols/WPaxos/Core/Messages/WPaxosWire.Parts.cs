@@ -22,7 +22,12 @@ internal static partial class WPaxosWire
     /// <summary>The minimum size of a receipt: its ID, its slot, and the length of its list.</summary>
     private const int MinReceiptBytes = 11;
 
-    private delegate T ItemReader<out T>(ref WireReader reader);
+    /// <summary>The maximum size of a session's ID with a sequence number.</summary>
+    public const int MaxSessionBytes = 17;
+
+    private const int MinSessionBytes = 9;
+
+    public delegate T ItemReader<out T>(ref WireReader reader);
 
     /// <summary>Returns the proposal with its encoding cached, if it is small.</summary>
     public static Proposal WithCachedEncoding(Proposal proposal)
@@ -165,28 +170,28 @@ internal static partial class WPaxosWire
     /// <summary>The bytes are copied, because a key lives much longer than the frame.</summary>
     public static ObjectKey ReadObject(ref WireReader reader) => new(reader.Bytes().Span);
 
-    private static void WritePlace(Place place, WireWriter writer)
+    public static void WritePlace(Place place, WireWriter writer)
     {
         WriteObject(place.Object, writer);
         writer.Ballot(place.Ballot);
         writer.VarInt(place.Slot);
     }
 
-    private static Place ReadPlace(ref WireReader reader) =>
+    public static Place ReadPlace(ref WireReader reader) =>
         new(ReadObject(ref reader), reader.Ballot(), reader.VarInt());
 
-    private static void WritePlaces(IReadOnlyList<Place> places, WireWriter writer) =>
+    public static void WritePlaces(IReadOnlyList<Place> places, WireWriter writer) =>
         WriteList(places, writer, WritePlace);
 
-    private static Place[] ReadPlaces(ref WireReader reader) => ReadList(ref reader, MinPlaceBytes, ReadPlace);
+    public static Place[] ReadPlaces(ref WireReader reader) => ReadList(ref reader, MinPlaceBytes, ReadPlace);
 
-    private static void WriteProposals(IReadOnlyList<Proposal> proposals, WireWriter writer) =>
+    public static void WriteProposals(IReadOnlyList<Proposal> proposals, WireWriter writer) =>
         WriteList(proposals, writer, WriteProposal);
 
-    private static Proposal[] ReadProposals(ref WireReader reader) =>
+    public static Proposal[] ReadProposals(ref WireReader reader) =>
         ReadList(ref reader, MinProposalBytes, ReadProposal);
 
-    private static void WriteList<T>(IReadOnlyList<T> items, WireWriter writer, Action<T, WireWriter> write)
+    public static void WriteList<T>(IReadOnlyList<T> items, WireWriter writer, Action<T, WireWriter> write)
     {
         writer.VarInt(items.Count);
         for (var index = 0; index < items.Count; index++)
@@ -196,7 +201,7 @@ internal static partial class WPaxosWire
     }
 
     /// <param name="min">The minimum size of an item in bytes.</param>
-    private static T[] ReadList<T>(ref WireReader reader, int min, ItemReader<T> read)
+    public static T[] ReadList<T>(ref WireReader reader, int min, ItemReader<T> read)
     {
         var count = reader.Count(min);
         var items = count == 0 ? [] : new T[count];
@@ -208,7 +213,17 @@ internal static partial class WPaxosWire
         return items;
     }
 
-    private static int Number(ref WireReader reader, int max) => reader.VarInt() is var value && value <= max
+    public static int Number(ref WireReader reader, int max) => reader.VarInt() is var value && value <= max
         ? (int)value
         : throw new WireFormatException($"{value} where at most {max} is possible");
+
+    public static void WriteSessions(IReadOnlyList<KeyValuePair<ulong, long>> sessions, WireWriter writer) =>
+        WriteList(sessions, writer, static (session, writer) =>
+        {
+            writer.UInt64(session.Key);
+            writer.VarInt(session.Value);
+        });
+
+    public static KeyValuePair<ulong, long>[] ReadSessions(ref WireReader reader) => ReadList(
+        ref reader, MinSessionBytes, static (ref reader) => KeyValuePair.Create(reader.UInt64(), reader.VarInt()));
 }

@@ -10,9 +10,6 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal static partial class WPaxosWire
 {
-    /// <summary>The number of hash buckets in a learner's table. See <see cref="TableDigests"/>.</summary>
-    public const int Buckets = 256;
-
     /// <summary>
     /// The size limit in bytes for what cannot be split across messages: a proposal, or an object's state.
     /// The rest of a frame is reserved for the other fields of a message and the network headers.
@@ -20,19 +17,15 @@ internal static partial class WPaxosWire
     public const int MaxPartBytes = SystemConfiguration.MaxFrameBytes - (16 << 10);
 
     /// <summary>The minimum size of a place, whose object has an empty name.</summary>
-    private const int MinPlaceBytes = 10;
+    public const int MinPlaceBytes = 10;
 
     /// <summary>The minimum size of a proposal, which is a no-op without a share.</summary>
-    private const int MinProposalBytes = MinPlaceBytes + 4;
+    public const int MinProposalBytes = MinPlaceBytes + 4;
 
     public static void Register(WireRegistry registry)
     {
         RegisterPhase1(registry);
         RegisterPhase2(registry);
-        RegisterLeases(registry);
-        RegisterCatchingUp(registry);
-        RegisterRepair(registry);
-        RegisterSync(registry);
     }
 
     private static void RegisterPhase1(WireRegistry registry)
@@ -63,14 +56,9 @@ internal static partial class WPaxosWire
             writer.Ballot(message.Ballot);
             writer.Ballot(message.Promised);
         }, static (ref reader, from) => new(from, ReadObject(ref reader), reader.Ballot(), reader.Ballot()));
-        registry.Register<Claims>(WPaxosTags.Claims, WPaxosRoles.Owners, static (message, writer) =>
-        {
-            WriteList(message.RoundTripMilliseconds, writer, static (time, writer) => writer.UInt32(time));
-            WriteList(message.Objects, writer, static (hash, writer) => writer.UInt64(hash));
-        }, static (ref reader, from) => new(
-            from,
-            ReadList(ref reader, sizeof(uint), static (ref reader) => reader.UInt32()),
-            ReadList(ref reader, sizeof(ulong), static (ref reader) => reader.UInt64())));
+        registry.Register<Demand>(WPaxosTags.Demand, WPaxosRoles.Owners,
+            static (message, writer) => writer.UInt32(message.PerSecond),
+            static (ref reader, from) => new(from, reader.UInt32()));
         registry.Register<Handover>(WPaxosTags.Handover, WPaxosRoles.Owners, static (message, writer) =>
         {
             WriteObject(message.Object, writer);
@@ -97,119 +85,9 @@ internal static partial class WPaxosWire
         registry.Register<Decided>(WPaxosTags.Decided, WPaxosRoles.Acceptor,
             static (message, writer) => WriteProposals(message.Proposals, writer),
             static (ref reader, from) => new(from, ReadProposals(ref reader)));
-        registry.Register<Confirm>(WPaxosTags.Confirm, WPaxosRoles.Acceptor, static (message, writer) =>
-        {
-            writer.UInt64(message.Start);
-            writer.VarInt(message.Round);
-            WritePlaces(message.Places, writer);
-        }, static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadPlaces(ref reader)));
-        registry.Register<Confirmed>(WPaxosTags.Confirmed, WPaxosRoles.Owners,
-            static (message, writer) => WriteAnswer(message.Start, message.Round, message.Refused, writer),
-            static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadRefused(ref reader)));
     }
 
-    private static void RegisterLeases(WireRegistry registry)
-    {
-        registry.Register<Renew>(WPaxosTags.Renew, WPaxosRoles.Acceptor, static (message, writer) =>
-        {
-            writer.UInt64(message.Start);
-            writer.VarInt(message.SentAt.Ticks);
-            writer.UInt64(message.Stream);
-            writer.VarInt(message.Cursor);
-        }, static (ref reader, from) =>
-            new(from, reader.UInt64(), TimeSpan.FromTicks(reader.VarInt()), reader.UInt64(), reader.VarInt()));
-        registry.Register<Renewed>(WPaxosTags.Renewed, WPaxosRoles.Owners, static (message, writer) =>
-        {
-            writer.UInt64(message.Start);
-            writer.VarInt(message.SentAt.Ticks);
-            writer.UInt64(message.Stream);
-            writer.VarInt(message.Cursor);
-            WritePlaces(message.Lost, writer);
-        }, static (ref reader, from) => new(from, reader.UInt64(), TimeSpan.FromTicks(reader.VarInt()),
-            reader.UInt64(), reader.VarInt(), ReadPlaces(ref reader)));
-        registry.Register<ReleaseLease>(WPaxosTags.ReleaseLease, WPaxosRoles.Acceptor,
-            static (message, writer) => writer.UInt64(message.Start),
-            static (ref reader, from) => new(from, reader.UInt64()));
-    }
-
-    private static void RegisterCatchingUp(WireRegistry registry)
-    {
-        registry.Register<StateRequest>(WPaxosTags.StateRequest, WPaxosRoles.Learner,
-            static (message, writer) => WritePlaces(message.Places, writer),
-            static (ref reader, from) => new(from, ReadPlaces(ref reader)));
-        registry.Register(WPaxosTags.ObjectState, WPaxosRoles.Learner, WriteState, ReadState);
-        registry.Register<PeerHeartbeat>(WPaxosTags.PeerHeartbeat, WPaxosRoles.Peers, static (message, writer) =>
-        {
-            writer.VarInt(message.Objects);
-            writer.UInt64(message.Digest);
-        }, static (ref reader, from) => new(from, reader.VarInt(), reader.UInt64()));
-        registry.Register<NoQuorum>(WPaxosTags.NoQuorum, WPaxosRoles.Peers,
-            static (message, writer) => writer.Bool(message.HearsYou),
-            static (ref reader, from) => new(from, reader.Bool()));
-        registry.Register<PartialHeartbeat>(WPaxosTags.PartialHeartbeat, WPaxosRoles.Peers, static (message, writer) =>
-        {
-            writer.VarInt(message.PeerHeartbeat.Objects);
-            writer.UInt64(message.PeerHeartbeat.Digest);
-            writer.UInt64(message.Reached.Bits);
-        }, static (ref reader, from) => new(new(from, reader.VarInt(), reader.UInt64()), new(reader.UInt64())));
-        registry.Register<HeartbeatDeferred>(WPaxosTags.HeartbeatDeferred, WPaxosRoles.Peers,
-            static (message, writer) => writer.UInt32(message.Milliseconds),
-            static (ref reader, from) => new(from, reader.UInt32()));
-        registry.Register<StatePart>(WPaxosTags.StatePart, WPaxosRoles.Learner, static (message, writer) =>
-        {
-            WritePlace(message.Place, writer);
-            writer.Bool(message.IsHeader);
-            writer.Bytes(message.Bytes.Span);
-        }, static (ref reader, from) => new(from, ReadPlace(ref reader), reader.Bool(), reader.Bytes()));
-        registry.Register<Demand>(WPaxosTags.Demand, WPaxosRoles.Owners,
-            static (message, writer) => writer.UInt32(message.PerSecond),
-            static (ref reader, from) => new(from, reader.UInt32()));
-        registry.Register<TableRequest>(WPaxosTags.TableRequest, WPaxosRoles.Learner, static (message, writer) =>
-        {
-            writer.VarInt(message.Bucket + 1);
-            WriteObject(message.After, writer);
-        }, static (ref reader, from) => new(from, Number(ref reader, Buckets) - 1, ReadObject(ref reader)));
-        registry.Register<TableDigests>(WPaxosTags.TableDigests, WPaxosRoles.Learner,
-            static (message, writer) =>
-                WriteList(message.Buckets, writer, static (digest, writer) => writer.UInt64(digest)),
-            static (ref reader, from) =>
-                new(from, ReadList(ref reader, sizeof(ulong), static (ref reader) => reader.UInt64())));
-        registry.Register<TableEntries>(WPaxosTags.TableEntries, WPaxosRoles.Learner, static (message, writer) =>
-        {
-            writer.VarInt(message.Bucket);
-            writer.Bool(message.IsLast);
-            WritePlaces(message.Places, writer);
-        }, static (ref reader, from) =>
-            new(from, Number(ref reader, Buckets - 1), reader.Bool(), ReadPlaces(ref reader)));
-    }
-
-    private static void RegisterRepair(WireRegistry registry)
-    {
-        registry.Register<Announced>(WPaxosTags.Announced, WPaxosRoles.Acceptor, static (message, writer) =>
-        {
-            writer.UInt64(message.Start);
-            writer.VarInt(message.Round);
-            writer.UInt64(message.Checksum);
-            writer.Bool(message.HasCaughtUp);
-            writer.Bool(message.HasSettled);
-        }, static (ref reader, from) =>
-            new(from, reader.UInt64(), reader.VarInt(), reader.UInt64(), reader.Bool(), reader.Bool()));
-        registry.Register<RecentRequest>(WPaxosTags.RecentRequest, WPaxosRoles.Learner, static (message, writer) =>
-        {
-            writer.VarInt(message.Number);
-            writer.UInt64(message.Owners.Bits);
-            writer.VarInt(message.Milliseconds);
-        }, static (ref reader, from) =>
-            new(from, reader.VarInt(), new VoteSet(reader.UInt64()), Number(ref reader, int.MaxValue)));
-        registry.Register<RecentSlots>(WPaxosTags.RecentSlots, WPaxosRoles.Peers, static (message, writer) =>
-        {
-            writer.VarInt(message.Number);
-            writer.Bool(message.IsComplete);
-            WritePlaces(message.Places, writer);
-        }, static (ref reader, from) => new(from, reader.VarInt(), reader.Bool(), ReadPlaces(ref reader)));
-    }
-
-    private static void WriteAnswer(ulong start, long round, IReadOnlyList<Refused> refused, WireWriter writer)
+    public static void WriteAnswer(ulong start, long round, IReadOnlyList<Refused> refused, WireWriter writer)
     {
         writer.UInt64(start);
         writer.VarInt(round);
@@ -221,7 +99,7 @@ internal static partial class WPaxosWire
         });
     }
 
-    private static Refused[] ReadRefused(ref WireReader reader) => ReadList(ref reader, MinPlaceBytes,
+    public static Refused[] ReadRefused(ref WireReader reader) => ReadList(ref reader, MinPlaceBytes,
         static (ref reader) => new Refused(Number(ref reader, int.MaxValue), ReadObject(ref reader), reader.Ballot()));
 
     public static int SizeOf(IReadOnlyList<Proposal> proposals)

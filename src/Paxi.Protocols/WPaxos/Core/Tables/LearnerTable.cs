@@ -19,10 +19,10 @@ namespace Paxi.Protocols.WPaxos;
 internal sealed class LearnerTable
 {
     private readonly ObjectTable<LearnerRow> _rows = new();
-    private readonly Bucket[] _buckets = [.. Enumerable.Range(0, WPaxosWire.Buckets).Select(static _ => new Bucket())];
+    private readonly Bucket[] _buckets = [.. Enumerable.Range(0, CatchUpWire.Buckets).Select(static _ => new Bucket())];
 
     /// <summary>The digests of the buckets. They are contiguous, because every executed slot changes one.</summary>
-    private readonly ulong[] _digests = new ulong[WPaxosWire.Buckets];
+    private readonly ulong[] _digests = new ulong[CatchUpWire.Buckets];
 
     public int Objects => _rows.Count;
 

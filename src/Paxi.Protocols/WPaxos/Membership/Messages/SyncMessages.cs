@@ -53,6 +53,9 @@ namespace Paxi.Protocols.WPaxos;
 // affects only how long the joint epoch lasts. A voter that did not finish in the joint epoch does it afterwards, so
 // that it can confirm the absence of an object with a phase-2 quorum (AbsenceRounds.cs).
 
+/// <summary>A message about a change of the voters, which a role passes to its part in that.</summary>
+internal interface IMembershipMessage;
+
 /// <summary>An acceptor's state for one object: its promise, and all or some of its votes.</summary>
 /// <param name="Ballot">The highest ballot promised or seen.</param>
 /// <param name="Truncated">The last slot that the object's checkpoint covers.</param>
@@ -66,7 +69,8 @@ internal sealed record Holding(ObjectKey Object, Ballot Ballot, long Truncated, 
 /// <param name="Round">The requester's incarnation ID, which changes when its roles restart.</param>
 /// <param name="Index">The first object to report, in the acceptor's own order, from 0.</param>
 /// <param name="After">For the first object, only votes above this slot are reported.</param>
-internal sealed record HoldingsRequest(ReplicaId From, long Round, long Index, long After) : IWireMessage;
+internal sealed record HoldingsRequest(ReplicaId From, long Round, long Index, long After)
+    : IWireMessage, IMembershipMessage;
 
 /// <summary>
 /// A chunk of an acceptor's promises and votes. The next one begins at <paramref name="NextIndex"/> and
@@ -76,41 +80,69 @@ internal sealed record HoldingsRequest(ReplicaId From, long Round, long Index, l
 /// <param name="IsLast">Whether this is the last chunk.</param>
 internal sealed record Holdings(
     ReplicaId From, long Round, ulong Start, long Index, long After, long NextIndex, long NextAfter, bool IsLast,
-    IReadOnlyList<Holding> Objects) : IWireMessage
+    IReadOnlyList<Holding> Objects) : IWireMessage, IMembershipMessage
 {
     public int SizeHint => 64 + Objects.Sum(static holding => holding.Size);
+
+    /// <summary>Whether the votes are valid for any replica's ballots, and sorted by slot within each object.</summary>
+    public bool AreValid()
+    {
+        foreach (var holding in Objects)
+        {
+            var last = holding.Truncated;
+            if (last is < 0 or > Validation.MaxSlot || holding.Ballot.Counter >= Ballot.LargestCounter)
+            {
+                return false;
+            }
+
+            foreach (var vote in holding.Votes)
+            {
+                if (!Validation.IsProposal(vote, vote.Place.Ballot.Owner) || vote.Place.Object != holding.Object
+                    || vote.Place.Slot <= last)
+                {
+                    return false;
+                }
+
+                last = vote.Place.Slot;
+            }
+        }
+
+        return NextIndex >= 0 && NextAfter >= 0;
+    }
 }
 
 /// <summary>
 /// Sync → sync of all members: a large copy has made progress. Sweeps and the timeout of a change wait for it.
 /// </summary>
 /// <param name="Round">As in <see cref="HoldingsRequest"/>.</param>
-internal sealed record CopyAdvanced(ReplicaId From, long Round) : IWireMessage;
+internal sealed record CopyAdvanced(ReplicaId From, long Round) : IWireMessage, IMembershipMessage;
 
 // Between the roles.
 
 /// <summary>Sync → local acceptor: store these promises and votes, and answer with <see cref="Adopted"/>.</summary>
-internal sealed record Adopt(long Token, IReadOnlyList<Holding> Objects) : INoSerializationVerificationNeeded;
+internal sealed record Adopt(long Token, IReadOnlyList<Holding> Objects)
+    : INoSerializationVerificationNeeded, IMembershipMessage;
 
 /// <summary>Local acceptor → sync: the promises and votes are durable.</summary>
 /// <param name="Uncovered">The places at which the source's durable state is ahead of this replica's.</param>
-internal sealed record Adopted(long Token, IReadOnlyList<Place> Uncovered) : INoSerializationVerificationNeeded;
+internal sealed record Adopted(long Token, IReadOnlyList<Place> Uncovered)
+    : INoSerializationVerificationNeeded, IMembershipMessage;
 
 /// <summary>
 /// Sync → local learner: get durable states that cover these places from that replica. This replaces any earlier
 /// request with the same token.
 /// </summary>
 internal sealed record Cover(long Token, ReplicaId Peer, IReadOnlyList<Place> Places)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded, IMembershipMessage;
 
 /// <summary>Local learner → sync: a write of this size has stored some of the states.</summary>
-internal sealed record CoverAdvanced(int Bytes) : INoSerializationVerificationNeeded;
+internal sealed record CoverAdvanced(int Bytes) : INoSerializationVerificationNeeded, IMembershipMessage;
 
 /// <summary>Local learner → sync: the requested checkpoints are durable, and the acceptor has been told.</summary>
-internal sealed record CoverReached(long Token) : INoSerializationVerificationNeeded;
+internal sealed record CoverReached(long Token) : INoSerializationVerificationNeeded, IMembershipMessage;
 
 /// <summary>Sync → router: the local acceptor has a row for each object written before the last epoch.</summary>
-internal sealed record OlderObjectsKnown : INoSerializationVerificationNeeded
+internal sealed record OlderObjectsKnown : INoSerializationVerificationNeeded, IMembershipMessage
 {
     public static readonly OlderObjectsKnown Instance = new();
 }

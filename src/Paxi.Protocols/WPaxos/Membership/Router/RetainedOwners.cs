@@ -45,7 +45,7 @@ internal sealed record RetainedOwners(
 
     /// <summary>
     /// An actor may have stopped before it handled its <see cref="Put"/>. Without that part, the recovery would have to
-    /// give up all objects of the round (rule 6 in WPaxosMessages.cs).
+    /// give up all objects of the round (rule 6 in TransactionMessages.cs).
     /// </summary>
     private void AddUnproposedParts(Dictionary<ObjectKey, StoppedOwner?> stopped)
     {

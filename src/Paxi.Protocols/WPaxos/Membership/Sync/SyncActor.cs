@@ -198,7 +198,7 @@ internal sealed class SyncActor : RoleActor
             return;
         }
 
-        if (!Validation.AreHoldings(holdings))
+        if (!holdings.AreValid())
         {
             _refused++;
             return;

@@ -47,14 +47,16 @@ namespace Paxi.Protocols.WPaxos;
 /// <param name="Start">As in <see cref="Accepts"/>.</param>
 /// <param name="SentAt">The time on the sender's monotonic clock.</param>
 /// <param name="Cursor">The number of losses of that stream that the sender has received.</param>
-internal sealed record Renew(ReplicaId From, ulong Start, TimeSpan SentAt, ulong Stream, long Cursor) : IWireMessage;
+internal sealed record Renew(ReplicaId From, ulong Start, TimeSpan SentAt, ulong Stream, long Cursor)
+    : IWireMessage, IReadMessage;
 
 /// <summary>Acceptor → router: the lease is extended, except for the lost objects.</summary>
 /// <param name="SentAt">As in the <see cref="Renew"/> that it answers.</param>
 /// <param name="Cursor">The number of losses of the stream, including these.</param>
 /// <param name="Lost">Every unacknowledged loss, with the ballot that took the object. The slot is not used.</param>
 internal sealed record Renewed(
-    ReplicaId From, ulong Start, TimeSpan SentAt, ulong Stream, long Cursor, IReadOnlyList<Place> Lost) : IWireMessage
+    ReplicaId From, ulong Start, TimeSpan SentAt, ulong Stream, long Cursor, IReadOnlyList<Place> Lost)
+    : IWireMessage, IReadMessage
 {
     public int SizeHint => 48 + WPaxosWire.SizeOf(Lost);
 }
@@ -62,16 +64,4 @@ internal sealed record Renewed(
 /// <summary>
 /// Router → acceptor: I will not use my lease again before a restart, so nobody needs to wait for it.
 /// </summary>
-internal sealed record ReleaseLease(ReplicaId From, ulong Start) : IWireMessage;
-
-/// <summary>The replicas that a promise lists, by their index among the members.</summary>
-internal readonly record struct LeaseHolders(VoteSet Members)
-{
-    /// <summary>All replicas, including those that are no longer members.</summary>
-    public static readonly LeaseHolders Everybody = new(VoteSet.All(VoteSet.MaxMembers));
-
-    /// <param name="member">-1 for a replica that is not a member.</param>
-    public bool Contains(int member) => this == Everybody || Members.Contains(member);
-
-    public LeaseHolders Union(LeaseHolders other) => new(Members.Union(other.Members));
-}
+internal sealed record ReleaseLease(ReplicaId From, ulong Start) : IWireMessage, IReadMessage;

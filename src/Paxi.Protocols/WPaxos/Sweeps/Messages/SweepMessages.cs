@@ -56,12 +56,16 @@ namespace Paxi.Protocols.WPaxos;
 // has the highest sequence numbers of their sessions (ErasedSessions.cs). A sweep without keys adds the idle sessions
 // of live keys to that table (RetirementMessages.cs).
 
+/// <summary>A message about sweeps, which a role passes to its part in them.</summary>
+internal interface ISweepMessage;
+
 /// <summary>Driver → participant: the next step of a sweep. It is repeated until it is answered.</summary>
 /// <param name="Sweep">Random, and different for each attempt.</param>
 /// <param name="Staying">The indexes of the previous step's candidates that some voter has not frozen.</param>
 /// <param name="Candidates">Keys with their last slots. The ballots are not used.</param>
 internal sealed record SweepStep(
-    ReplicaId From, ulong Sweep, int Number, IReadOnlyList<int> Staying, IReadOnlyList<Place> Candidates) : IWireMessage
+    ReplicaId From, ulong Sweep, int Number, IReadOnlyList<int> Staying, IReadOnlyList<Place> Candidates)
+    : IWireMessage, ISweepMessage
 {
     /// <summary>The sessions that a seal retires. Only a <see cref="RetiringStep"/> transmits them.</summary>
     public IReadOnlyList<KeyValuePair<ulong, long>> Retired { get; init; } = [];
@@ -72,7 +76,7 @@ internal sealed record SweepStep(
 }
 
 /// <summary>A step of a sweep without these voters.</summary>
-internal sealed record PartialStep(SweepStep Step, VoteSet Absent) : IWireMessage
+internal sealed record PartialStep(SweepStep Step, VoteSet Absent) : IWireMessage, ISweepMessage
 {
     public int SizeHint => Step.SizeHint + 8;
 }
@@ -87,27 +91,29 @@ internal enum SweepObjection
 }
 
 /// <summary>A voter's refusal to join. It is sent only from level 5 on.</summary>
-internal sealed record SweepRefused(ReplicaId From, ulong Sweep, SweepObjection Objection) : IWireMessage;
+internal sealed record SweepRefused(ReplicaId From, ulong Sweep, SweepObjection Objection)
+    : IWireMessage, ISweepMessage;
 
 /// <summary>These voters have started their roles in this epoch, so they need no earlier list.</summary>
-internal sealed record SweepsApplied(ReplicaId From, VoteSet Voters) : IWireMessage;
+internal sealed record SweepsApplied(ReplicaId From, VoteSet Voters) : IWireMessage, ISweepMessage;
 
 /// <summary>Participant → driver: the step is done.</summary>
 /// <param name="Staying">The indexes of the candidates that the sender has not frozen.</param>
-internal sealed record SweepAnswer(ReplicaId From, ulong Sweep, int Number, IReadOnlyList<int> Staying) : IWireMessage
+internal sealed record SweepAnswer(ReplicaId From, ulong Sweep, int Number, IReadOnlyList<int> Staying)
+    : IWireMessage, ISweepMessage
 {
     public int SizeHint => 32 + (3 * Staying.Count);
 }
 
 /// <summary>The driver will never ask for the epoch of this sweep.</summary>
 /// <param name="Silent">The voters that did not answer.</param>
-internal sealed record SweepCancelled(ReplicaId From, ulong Sweep, VoteSet Silent) : IWireMessage;
+internal sealed record SweepCancelled(ReplicaId From, ulong Sweep, VoteSet Silent) : IWireMessage, ISweepMessage;
 
 /// <summary>A replica that was not a voter at the last sweep asks for <see cref="ErasedSessionsKnown"/>.</summary>
-internal sealed record ErasedSessionsRequest(ReplicaId From) : IWireMessage;
+internal sealed record ErasedSessionsRequest(ReplicaId From) : IWireMessage, ISweepMessage;
 
 /// <summary>The sweeper stores the sessions, and then passes the message to the router and the sync role.</summary>
-internal sealed record ErasedSessionsKnown(ReplicaId From, ErasedSessions Sessions) : IWireMessage
+internal sealed record ErasedSessionsKnown(ReplicaId From, ErasedSessions Sessions) : IWireMessage, ISweepMessage
 {
     public int SizeHint => 32 + (20 * Sessions.Count);
 }
@@ -115,7 +121,7 @@ internal sealed record ErasedSessionsKnown(ReplicaId From, ErasedSessions Sessio
 // Between the roles.
 
 /// <summary>A role → sweeper: a replica without a vote copies the keys. A sweep would make it start again.</summary>
-internal sealed record NonVoterCopies(ReplicaId Replica) : INoSerializationVerificationNeeded
+internal sealed record NonVoterCopies(ReplicaId Replica) : INoSerializationVerificationNeeded, ISweepMessage
 {
     /// <summary>Call this for each request that may be part of a copy.</summary>
     public static void Report(ReplicaContext context, ReplicaId requester)
@@ -128,13 +134,13 @@ internal sealed record NonVoterCopies(ReplicaId Replica) : INoSerializationVerif
 }
 
 /// <summary>Sync → sweeper: this replica is reading a voter's table. A sweep would make it start again.</summary>
-internal sealed record OwnCopyAdvanced : INoSerializationVerificationNeeded;
+internal sealed record OwnCopyAdvanced : INoSerializationVerificationNeeded, ISweepMessage;
 
 /// <summary>Sweeper → acceptor → learner: answered with <see cref="DeadKeysKnown"/>.</summary>
 /// <param name="Wanted">Which keys to list.</param>
 /// <param name="Unwritten">The keys that have only promises, which the acceptor adds.</param>
 internal sealed record DeadKeysQuery(DeadKeyAge Wanted, DeadKeysKnown? Unwritten = null)
-    : INoSerializationVerificationNeeded
+    : INoSerializationVerificationNeeded, ISweepMessage
 {
     public Func<ObjectKey, bool> Includes { get; init; } = static _ => true;
 
@@ -167,7 +173,7 @@ internal enum DeadKeyAge
 /// <param name="Bytes">The approximate quota usage of all dead keys, including those that are not listed.</param>
 /// <param name="IsCatchingUp">Whether the learner is catching up after a start, which a sweep would restart.</param>
 internal sealed record DeadKeysKnown(long Bytes, IReadOnlyList<DeadKey> Keys, bool IsCatchingUp = false)
-    : INoSerializationVerificationNeeded
+    : INoSerializationVerificationNeeded, ISweepMessage
 {
     /// <summary>The limits of one sweep, whose pause grows with its keys.</summary>
     public const int MaxKeys = 8192, MaxNameBytes = 1 << 20;
@@ -194,7 +200,7 @@ internal enum FreezeKind
 /// </summary>
 internal sealed record Freeze(
     object Token, FreezeKind Kind, IReadOnlyList<ObjectKey> Thawed, IReadOnlyList<FrozenLog> Candidates)
-    : INoSerializationVerificationNeeded
+    : INoSerializationVerificationNeeded, ISweepMessage
 {
     /// <summary>The acceptor's votes for parts, holds and commits.</summary>
     public IReadOnlyList<Proposal> Tying { get; init; } = [];
@@ -212,4 +218,5 @@ internal readonly record struct FrozenLog(ObjectKey Key, long Truncated, long La
 /// <param name="Active">With a seal: the sessions that have written recently, and their last finished commands.</param>
 internal sealed record Frozen(
     object Token, IReadOnlyDictionary<ObjectKey, (FrozenLog Log, ObjectRemains Remains)> Keys,
-    IReadOnlyList<KeyValuePair<ulong, long>> Active, TimeSpan LeasesEndAt) : INoSerializationVerificationNeeded;
+    IReadOnlyList<KeyValuePair<ulong, long>> Active, TimeSpan LeasesEndAt)
+    : INoSerializationVerificationNeeded, ISweepMessage;

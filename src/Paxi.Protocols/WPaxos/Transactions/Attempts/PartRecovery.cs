@@ -4,7 +4,7 @@ using Paxi.Actors.Quorums;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Resolves the parts in doubt of one record (rules 5 and 6 in WPaxosMessages.cs). The settlement has reserved the
+/// Resolves the parts in doubt of one record (rules 5 and 6 in TransactionMessages.cs). The settlement has reserved the
 /// primary and the object that was found blocked, and all other objects if the primary is in doubt.
 /// <code>
 /// Inspecting → Closing                   there is a receipt

@@ -5,7 +5,7 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Executes a group of transactions as a dry run, and reports their changes and results. It stops at the first one that
-/// does not fit, so that a large transaction fails no other one. See "Transactions" in WPaxosMessages.cs.
+/// does not fit, so that a large transaction fails no other one. See "Transactions" in TransactionMessages.cs.
 /// </summary>
 internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, SlotExecutor executor)
 {

@@ -7,7 +7,7 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Applies a decided slot to an object, including the slots of transactions, which have a <see cref="Share"/>. A part
-/// takes effect at once, and leaves a receipt ("Transactions" in WPaxosMessages.cs). A hold is the prepare record of a
+/// takes effect at once, and leaves a receipt ("Transactions" in TransactionMessages.cs). A hold is the prepare record of a
 /// two-phase commit, and a release applies it. An object's tie is the hold or commit in its last slot, which locks the
 /// object (TwoPhaseCommit.cs).
 /// </summary>

@@ -11,7 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Runs transactions over several objects, and settles (completes or abandons) those that were left unfinished.
-/// "Transactions" in WPaxosMessages.cs has the safety argument. A client's transaction first waits in the
+/// "Transactions" in TransactionMessages.cs has the safety argument. A client's transaction first waits in the
 /// <see cref="TransactionQueue"/>, and an attempt serves a whole group.
 /// <code>
 /// ClientTransaction   Reserving → Reading → JointRounds      or TwoPhaseCommit at feature level 6

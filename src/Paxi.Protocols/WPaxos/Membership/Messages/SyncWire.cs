@@ -1,12 +1,13 @@
 using Paxi.Actors;
 using Paxi.Actors.Wire;
+using static Paxi.Protocols.WPaxos.WPaxosWire;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The messages with which a replica catches up before it votes.</summary>
-internal static partial class WPaxosWire
+internal static class SyncWire
 {
-    private static void RegisterSync(WireRegistry registry)
+    public static void Register(WireRegistry registry)
     {
         registry.Register<HoldingsRequest>(WPaxosTags.HoldingsRequest, WPaxosRoles.Acceptor, static (message, writer) =>
         {
@@ -18,35 +19,7 @@ internal static partial class WPaxosWire
         registry.Register<CopyAdvanced>(WPaxosTags.CopyAdvanced, WPaxosRoles.Sync,
             static (message, writer) => writer.VarInt(message.Round),
             static (ref reader, from) => new(from, reader.VarInt()));
-        registry.Register<BulkStateRequest>(WPaxosTags.BulkStateRequest, WPaxosRoles.Learner,
-            static (message, writer) =>
-            {
-                writer.VarInt(message.Number);
-                WritePlaces(message.Places, writer);
-            },
-            static (ref reader, from) => new(from, reader.VarInt(), ReadPlaces(ref reader)));
-        registry.Register(WPaxosTags.BulkStates, WPaxosRoles.Learner, WriteBulkStates, ReadBulkStates);
     }
-
-    private static void WriteBulkStates(BulkStates message, WireWriter writer)
-    {
-        writer.VarInt(message.Number);
-        writer.VarInt(message.Handled);
-        WriteList(message.States, writer, WriteState);
-    }
-
-    private static BulkStates ReadBulkStates(ref WireReader reader, ReplicaId from) => new(
-        from, reader.VarInt(), Number(ref reader, int.MaxValue),
-        ReadList(ref reader, MinPlaceBytes + 1, (ref reader) => ReadState(ref reader, from)));
-
-    private static void WriteState(ObjectState state, WireWriter writer)
-    {
-        WritePlace(state.Place, writer);
-        writer.Bytes(state.State.Span);
-    }
-
-    private static ObjectState ReadState(ref WireReader reader, ReplicaId from) =>
-        new(from, ReadPlace(ref reader), reader.Bytes());
 
     private static void WriteHoldings(Holdings message, WireWriter writer)
     {

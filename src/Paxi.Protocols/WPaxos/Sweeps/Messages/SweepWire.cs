@@ -1,18 +1,14 @@
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
+using static Paxi.Protocols.WPaxos.WPaxosWire;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>The messages of a sweep.</summary>
-internal static partial class WPaxosWire
+internal static class SweepWire
 {
-    /// <summary>The maximum size of a session's ID with a sequence number.</summary>
-    public const int MaxSessionBytes = 17;
-
-    private const int MinSessionBytes = 9;
-
-    public static void RegisterSweep(WireRegistry registry)
+    public static void Register(WireRegistry registry)
     {
         registry.Register<SweepStep>(WPaxosTags.SweepStep, WPaxosRoles.Sweeper, WriteSweepStep, ReadSweepStep);
         registry.Register<SweepAnswer>(WPaxosTags.SweepAnswer, WPaxosRoles.Sweeper,
@@ -60,16 +56,6 @@ internal static partial class WPaxosWire
                 ReadSweepStep(ref reader, from) with { Retired = ReadSessions(ref reader) },
                 new VoteSet(reader.UInt64())));
     }
-
-    private static void WriteSessions(IReadOnlyList<KeyValuePair<ulong, long>> sessions, WireWriter writer) =>
-        WriteList(sessions, writer, static (session, writer) =>
-        {
-            writer.UInt64(session.Key);
-            writer.VarInt(session.Value);
-        });
-
-    private static KeyValuePair<ulong, long>[] ReadSessions(ref WireReader reader) => ReadList(
-        ref reader, MinSessionBytes, static (ref reader) => KeyValuePair.Create(reader.UInt64(), reader.VarInt()));
 
     private static void WriteSweepStep(SweepStep step, WireWriter writer)
     {
