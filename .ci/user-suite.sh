@@ -1,8 +1,8 @@
-# The tests in .ci/UserSuite, as a user runs them: from the packages, outside of the checkout, and with the default
+# The tests in tests/UserSuite, as a user runs them: from the packages, outside of the checkout, and with the default
 # settings of .NET. These functions use the variables of installed.
 
 build_user_suite() {
-  cp -r "$checkout/.ci/UserSuite" . && mv UserSuite/UserSuite.csproj{.in,} &&
+  cp -r "$checkout/tests/UserSuite" . && mv UserSuite/UserSuite.csproj{.in,} &&
     "${elsewhere[@]}" dotnet build UserSuite -v quiet -p:RunAnalyzers=false "-p:Paxi=$version" \
       "-p:Akka=$(pinned AkkaVersion)" "-p:TestSdk=$(pinned Microsoft.NET.Test.Sdk)" "-p:Xunit=$(pinned xunit)" \
       "-p:Runner=$(pinned xunit.runner.visualstudio)"

@@ -15,7 +15,6 @@ public sealed class UsingOrderTests
     [InlineData("src")]
     [InlineData("tests")]
     [InlineData("samples")]
-    [InlineData(".ci")]
     public void Usings_are_sorted(string folder)
     {
         var root = Path.GetFullPath(SourceProject.Folder(".."));

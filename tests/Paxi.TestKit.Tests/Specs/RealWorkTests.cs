@@ -13,7 +13,7 @@ using Xunit.Sdk;
 
 namespace Paxi.TestKit.Tests.Specs;
 
-/// <summary>Real timers, other threads and blocked threads. <c>.ci/UserSuite</c> has the everyday cases.</summary>
+/// <summary>Real timers, other threads and blocked threads. <c>tests/UserSuite</c> has the everyday cases.</summary>
 [Trait("Category", "processes")]
 public sealed class RealWorkTests
 {

@@ -9,7 +9,8 @@
 using System.Runtime.InteropServices;
 using Paxi.Upgrade;
 
-if (args is not [var before, var after, var name, var time] || name.Split(':') is not [var algorithm, .. [] or ["listed"]]
+if (args is not [var before, var after, var name, var time]
+    || name.Split(':') is not [var algorithm, .. [] or ["listed"]]
     || !int.TryParse(time, out var seconds) || seconds < 4)
 {
     Console.Error.WriteLine("upgrade: write OLD_DLL NEW_DLL ALGORITHM[:listed] SECONDS with at least 4 seconds");

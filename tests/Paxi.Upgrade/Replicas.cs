@@ -32,7 +32,8 @@ internal sealed class Replicas : IAsyncDisposable
 
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(15) };
 
-    public static Task UntilAsync(string what, Func<Task<bool>> holds) => new Polling(WaitTimeout).UntilAsync(holds, what);
+    public static Task UntilAsync(string what, Func<Task<bool>> holds) =>
+        new Polling(WaitTimeout).UntilAsync(holds, what);
 
     public string Id(int index) => _deployment.Addresses.Id(index);
 

@@ -2,7 +2,9 @@ using System.Net;
 
 namespace Paxi.Upgrade;
 
-/// <summary>Finishing succeeds only if all voters are upgraded, and is suggested only for protocols with levels.</summary>
+/// <summary>
+/// Finishing succeeds only if all voters are upgraded, and is suggested only for protocols with levels.
+/// </summary>
 internal sealed class FinishCheck(Replicas replicas, string after, Progress progress)
 {
     private bool HasLevels => replicas.Algorithm is "paxos" or "raft" or "wpaxos";
