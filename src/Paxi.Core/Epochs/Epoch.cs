@@ -15,6 +15,9 @@ public sealed record Epoch
     /// <summary>The highest <see cref="Level"/> that this release supports.</summary>
     internal const int HighestLevel = 8;
 
+    /// <summary>The lowest <see cref="Level"/> at which the roles run. It is the highest of release 1f541300.</summary>
+    internal const int LowestLevel = 7;
+
     /// <summary>The <see cref="Level"/> from which a placement may have <c>fz = auto</c>.</summary>
     internal const int AutomaticLevel = 7;
 

@@ -10,9 +10,6 @@ namespace Paxi.TestKit.Simulation;
 /// <param name="isNew">Whether the replicas bootstrap the cluster, which then has the level that they support.</param>
 internal sealed class LevelUpgrade(RunContext run, bool isNew)
 {
-    /// <summary>The highest level whose journal has no logs.</summary>
-    private const int LevelWithoutLogs = 5;
-
     /// <summary>A request is repeated without waiting for its answer, because the voter may have crashed.</summary>
     private static readonly TimeSpan s_retryInterval = TimeSpan.FromMilliseconds(500);
 
@@ -23,12 +20,7 @@ internal sealed class LevelUpgrade(RunContext run, bool isNew)
     private bool IsFinished => run.Cluster.Epochs.Newest.Level == Epoch.HighestLevel;
 
     /// <summary>Clusters stay at an earlier level until their upgrade is finished.</summary>
-    /// <param name="hasTransactions">Whether the clients need transactions over several keys.</param>
-    public static int SampleLevel(SeededRandom random, bool hasTransactions)
-    {
-        var earlier = hasTransactions ? RunContext.TransactionLevel : LevelWithoutLogs;
-        return random.Next(4) == 0 ? earlier : Epoch.HighestLevel;
-    }
+    public static int SampleLevel(SeededRandom random) => random.Next(4) == 0 ? Epoch.LowestLevel : Epoch.HighestLevel;
 
     /// <summary>Call this before the replicas start.</summary>
     public void Begin()

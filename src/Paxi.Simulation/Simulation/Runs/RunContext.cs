@@ -10,9 +10,6 @@ namespace Paxi.TestKit.Simulation;
 internal sealed class RunContext(
     RunOptions options, FaultPlan plan, ImmutableArray<int> zoneSizes, Workload workload, SimulatedCluster cluster)
 {
-    /// <summary>The lowest feature level with transactions over several keys.</summary>
-    public const int TransactionLevel = 6;
-
     /// <summary>
     /// More steps at one instant than this mean a livelock: roles keep messaging themselves or each other, or a timer
     /// keeps firing at once.
@@ -46,8 +43,8 @@ internal sealed class RunContext(
     public int FirstLevel { get; } =
         cluster.Protocol.Promises.ErasesKeys ? cluster.SupportedLevel : Epoch.HighestLevel;
 
-    /// <summary>Whether the cluster accepts transactions over several keys throughout the run.</summary>
-    public bool AcceptsTransactions => Cluster.Protocol.Promises.Transactions && FirstLevel >= TransactionLevel;
+    /// <summary>Whether the cluster accepts transactions over several keys.</summary>
+    public bool AcceptsTransactions => Cluster.Protocol.Promises.Transactions;
 
     /// <summary>Whether clients contend for locks in single keys.</summary>
     public bool HasLocks => Options.Workload == WorkloadKind.Locks || Plan.UsesLocks;

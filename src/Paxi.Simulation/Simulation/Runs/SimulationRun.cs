@@ -57,7 +57,7 @@ public sealed class SimulationRun : IDisposable
         var sizes = plan.ZoneSizes.IsEmpty ? options.Sizes : plan.ZoneSizes;
         var workload = SampleWorkload(protocol, options, plan, sizes, random);
         var steps = options.Steps is { } output ? new StepWriter(output) : null;
-        var start = SampleCluster(options, plan, sizes, random, steps, NeedsTransactions(options, plan, workload));
+        var start = SampleCluster(options, plan, sizes, random, steps);
         _cluster = new SimulatedCluster(protocol, start);
         _cluster.Tolerates = Tolerated.Everything;
         steps?.Describe(_cluster, options, workload);
@@ -134,18 +134,13 @@ public sealed class SimulationRun : IDisposable
         };
     }
 
-    /// <summary>Whether a client of the workload may send a command over several keys.</summary>
-    private static bool NeedsTransactions(RunOptions options, FaultPlan plan, Workload workload) =>
-        workload.Transactions > 0 || plan.UsesLocks || plan.UsesKeyLeases
-        || options is not { Workload: WorkloadKind.Keys, StateMachine: null };
-
     internal static ClusterOptions SampleCluster(
-        RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random, StepWriter? steps,
-        bool hasTransactions = true) => new()
+        RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random, StepWriter? steps) =>
+        new()
         {
             // Only a new cluster starts at the feature level that retirement needs.
             IsNew = random.Fork("past").Next(BootstrapOneIn) == 0 || RunPlanner.Retires(plan),
-            SupportedLevel = options.Level ?? LevelUpgrade.SampleLevel(random.Fork("level"), hasTransactions),
+            SupportedLevel = options.Level ?? LevelUpgrade.SampleLevel(random.Fork("level")),
             Seed = random.Fork("world").NextUInt64(),
             ZoneSizes = sizes,
             SpareZones = plan.HasSpares ? 1 : 0,

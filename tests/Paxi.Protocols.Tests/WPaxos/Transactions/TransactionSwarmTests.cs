@@ -15,7 +15,7 @@ public sealed class TransactionSwarmTests(ITestOutputHelper output)
     private static readonly string[] s_required =
     [
         "recoveries that aborted a record", "recoveries that completed a decided record",
-        "recoveries that repeated a joint round", "upgrades finished from level 6",
+        "recoveries that repeated a joint round", "upgrades finished from level 7",
     ];
 
     private static readonly int[][] s_shapes = [[3], [1, 1, 1], [3, 3], [3, 3, 3]];
