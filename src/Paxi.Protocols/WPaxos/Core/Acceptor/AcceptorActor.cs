@@ -64,7 +64,7 @@ internal sealed class AcceptorActor : RoleActor
         context.CountTowardsQuota(() => _table.UndecidedRowBytes);
     }
 
-    protected override void PreStart() => _storage.Load();
+    protected override void PreStart() => _storage.Load(RetainedTables.Take<RetainedAcceptor>(_context)?.VoteDeletions);
 
     protected override void PostStop()
     {

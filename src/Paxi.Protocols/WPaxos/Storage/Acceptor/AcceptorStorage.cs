@@ -22,15 +22,16 @@ internal sealed class AcceptorStorage(
     /// <summary>
     /// Fills the table from the journal, unless the previous epoch's acceptor has passed the table on in memory.
     /// </summary>
-    public void Load()
+    /// <param name="voteDeletions">What the journal lacks to match a table that was passed on; otherwise null.</param>
+    public void Load(List<JournalWrite>? voteDeletions)
     {
-        if (RetainedTables.Take<RetainedAcceptor>(context) is not { } retained)
+        if (voteDeletions is null)
         {
             ReadJournal();
             return;
         }
 
-        Persist(retained.VoteDeletions);
+        Persist(voteDeletions);
         undecided.TrackAll();
     }
 
