@@ -80,14 +80,15 @@ internal static class OwnerLeaseBugs
         protected override void OnReceive(object message)
         {
             var asker = Sender;
-            Role.Tell(message, message is TieQuery ? Context.ActorOf(Props.Create(() => new Relay(asker))) : asker);
+            var sender = message is ExecutionQuery ? Context.ActorOf(Props.Create(() => new Relay(asker))) : asker;
+            Role.Tell(message, sender);
         }
 
         private sealed class Relay(IActorRef asker) : UntypedActor
         {
             protected override void OnReceive(object message)
             {
-                asker.Tell((TieKnown)message with { Ballot = default });
+                asker.Tell((ExecutionKnown)message with { Ballot = default });
                 Context.Stop(Self);
             }
         }

@@ -109,11 +109,11 @@ internal static class TransactionBugs
         {
             switch (message)
             {
-                case TieQuery { Slot: > 0 } query:
+                case ExecutionQuery { Slot: > 0 } query:
                     _owners[query.Object] = Sender;
                     Role.Tell(query, Self);
                     break;
-                case TieKnown known:
+                case ExecutionKnown known:
                     _owners[known.Object].Tell(known.Tie is { Kind: ShareKind.Commit } commit
                         ? known with { Tie = commit with { Places = [.. commit.Places.Take(2)] } }
                         : known);

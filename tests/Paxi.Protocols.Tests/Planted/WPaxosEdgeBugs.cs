@@ -140,12 +140,12 @@ internal static class WPaxosEdgeBugs
         return context.Without((table, key) => table == WPaxosJournal.VoteTable && lost.Exists(other => other.Span.SequenceEqual(key)));
     }
 
-    /// <summary>Coordinators ask without a slot, as after each pause of a settlement.</summary>
+    /// <summary>Ignores the question that a coordinator asks after each pause of a settlement.</summary>
     private sealed class Unsettling(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
     {
         protected override void OnReceive(object message)
         {
-            if (message is not TieQuery(_, 0))
+            if (message is not TieQuery)
             {
                 Pass(message);
             }

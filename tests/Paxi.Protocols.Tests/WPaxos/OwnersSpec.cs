@@ -162,9 +162,13 @@ public abstract class OwnersSpec : ReplicaSpec
     {
         switch (message)
         {
-            case TieQuery query:
+            case ExecutionQuery query:
                 var place = _executed.GetValueOrDefault(query.Object);
-                sender.Tell(new TieKnown(query.Object, Math.Max(place.Slot, Known.Decided), place.Tie));
+                sender.Tell(new ExecutionKnown(query.Object, Math.Max(place.Slot, Known.Decided), place.Tie));
+                break;
+            case TieQuery query:
+                var last = _executed.GetValueOrDefault(query.Object);
+                sender.Tell(new TieKnown(query.Object, Math.Max(last.Slot, Known.Decided), last.Tie));
                 break;
             case GroupQuery query:
                 sender.Tell(Try(query));

@@ -232,6 +232,9 @@ internal sealed class LearnerActor : RoleActor
             case CompareTables compare:
                 _catchUp.Compare(compare.Peer);
                 break;
+            case ExecutionQuery query:
+                _states.Waiters.OnQuery(query, sender);
+                break;
             case TieQuery query:
                 _ties.OnQuery(query, sender);
                 break;

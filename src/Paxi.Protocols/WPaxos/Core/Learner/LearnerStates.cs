@@ -21,6 +21,8 @@ internal sealed class LearnerStates(
 
     public SlotExecutor Executor => field ??= new(states, receipts, OnExecuted);
 
+    public ExecutionWaiters Waiters => field ??= new(table, ties);
+
     public long CommandCount { get; private set; }
 
     public long RestoredCount { get; private set; }
@@ -81,7 +83,7 @@ internal sealed class LearnerStates(
     /// <summary>Call this at the end of each message that may have changed a state.</summary>
     public void Flush()
     {
-        ties.AnswerQueries();
+        Waiters.AnswerReached();
         retained.Limit();
         checkpointer.WriteIfDue();
     }
@@ -161,7 +163,7 @@ internal sealed class LearnerStates(
         recent.Add(interned, now);
         idle.OnExecuted(context, place, now);
         catchUp.OnExecuted(place, now);
-        ties.OnExecuted(place);
+        Waiters.OnExecuted(place);
     }
 
     /// <summary>Restores an object's state and its header from a peer or a checkpoint.</summary>

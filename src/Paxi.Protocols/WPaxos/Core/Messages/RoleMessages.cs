@@ -57,3 +57,15 @@ internal sealed record ExecuteDecided(IReadOnlyList<Proposal> Proposals, bool Is
 /// replica has proposed them, fetched their state, or executed them from its queue.
 /// </summary>
 internal sealed record DecidedHere(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Owner → learner: report <see cref="ExecutionKnown"/> when the object is executed up to this slot. If several queries
+/// wait for one object, the learner answers only the last.
+/// </summary>
+internal sealed record ExecutionQuery(ObjectKey Object, long Slot) : INoSerializationVerificationNeeded;
+
+/// <summary>Learner → owner: the object's last executed slot.</summary>
+/// <param name="Tie">The record of a two-phase commit in that slot, which locks the object; usually null.</param>
+/// <param name="Ballot">A ballot in which that slot was decided.</param>
+internal sealed record ExecutionKnown(ObjectKey Object, long Executed, Share? Tie, Ballot Ballot = default)
+    : INoSerializationVerificationNeeded;

@@ -141,7 +141,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case AwaitingLease.CheckDue when _state is AwaitingLease awaiting:
                 BeginPhase2OrWait(awaiting);
                 break;
-            case TieKnown known when known.Object == Key:
+            case ExecutionKnown known when known.Object == Key:
                 OnLearnerReport(known);
                 break;
             case TieInquiry.RepeatDue:
@@ -174,8 +174,8 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case OwnerStart next when _state is OwnerState.Retired:
                 Assign(next);
                 break;
-            case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put or TieKnown
-                or AwaitingLease.CheckDue or Preparing.Deferred or Preparing.Resumed:
+            case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put
+                or ExecutionKnown or AwaitingLease.CheckDue or Preparing.Deferred or Preparing.Resumed:
                 // The state that waited for this message has ended.
                 break;
             default:
@@ -391,7 +391,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     }
 
     /// <summary>Handles the learner's report of the last executed slot, and of any transaction in it.</summary>
-    private void OnLearnerReport(TieKnown known)
+    private void OnLearnerReport(ExecutionKnown known)
     {
         switch (_state)
         {

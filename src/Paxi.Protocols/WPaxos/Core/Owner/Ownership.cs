@@ -89,7 +89,7 @@ internal sealed class Ownership : OwnerState
     /// <summary>Begins phase 2 after a won phase 1.</summary>
     /// <param name="covered">The last slot that is not proposed again.</param>
     /// <param name="learned">The learner's last executed slot, which is at least that slot.</param>
-    public static Ownership Begin(IOwnerHost host, ObjectPhase1 promises, long covered, TieKnown learned)
+    public static Ownership Begin(IOwnerHost host, ObjectPhase1 promises, long covered, ExecutionKnown learned)
     {
         // A vote that conflicts with a transaction's lock can never be decided, so it is not proposed again.
         promises.DiscardDeadVotes(learned.Executed, isTied: learned.Tie is not null);
@@ -307,7 +307,7 @@ internal sealed class Ownership : OwnerState
         _lock.ReportDoubt(failures: 0);
     }
 
-    public void OnTieKnown(TieKnown known)
+    public void OnTieKnown(ExecutionKnown known)
     {
         if (_lock.TryUpdateTie(known))
         {
@@ -333,5 +333,5 @@ internal sealed class Ownership : OwnerState
 
     public void RecheckTie() => _lock.RecheckTie();
 
-    public bool IsOvertaken(TieKnown known) => _lock.IsOvertaken(known);
+    public bool IsOvertaken(ExecutionKnown known) => _lock.IsOvertaken(known);
 }

@@ -50,7 +50,7 @@ internal sealed class TieInquiry : TieState
         return inquiry;
     }
 
-    public void Ask() => _host.TellRole(WPaxosRoles.Learner, new TieQuery(_host.Start.Object, Slot));
+    public void Ask() => _host.TellRole(WPaxosRoles.Learner, new ExecutionQuery(_host.Start.Object, Slot));
 
     public void End() => _host.Timers.Cancel(RepeatDue.Instance);
 

@@ -11,12 +11,12 @@ namespace Paxi.Protocols.WPaxos;
 /// <param name="covered">The last slot that is not proposed again.</param>
 /// <param name="learned">The learner's last executed slot, which is at least that slot.</param>
 internal sealed class AwaitingLease(
-    IOwnerHost host, ObjectPhase1 promises, PreviousLease lease, long covered, TieKnown learned)
+    IOwnerHost host, ObjectPhase1 promises, PreviousLease lease, long covered, ExecutionKnown learned)
     : OwnerState.Elected(promises, lease)
 {
     public long Covered => covered;
 
-    public TieKnown Learned => learned;
+    public ExecutionKnown Learned => learned;
 
     public bool IsOver => Lease.FindHolder(learned.Ballot) is null;
 

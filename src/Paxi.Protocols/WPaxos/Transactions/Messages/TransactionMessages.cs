@@ -151,19 +151,6 @@ internal sealed record CleanUp(ObjectKey Object, IReadOnlyList<long> Drops)
     : INoSerializationVerificationNeeded, ITransactionMessage;
 
 /// <summary>
-/// Router or owner → learner: is the object tied to a transaction? The learner answers when it has executed this slot.
-/// If several queries wait for one object, it answers only the last.
-/// </summary>
-internal sealed record TieQuery(ObjectKey Object, long Slot) : INoSerializationVerificationNeeded, ITransactionMessage;
-
-/// <summary>The answer to a <see cref="TieQuery"/>.</summary>
-/// <param name="Executed">The last slot executed.</param>
-/// <param name="Tie">The hold or commit that is in that slot, or null.</param>
-/// <param name="Ballot">A ballot in which that slot was decided.</param>
-internal sealed record TieKnown(ObjectKey Object, long Executed, Share? Tie, Ballot Ballot = default)
-    : INoSerializationVerificationNeeded, ITransactionMessage;
-
-/// <summary>
 /// Router → learner: execute these transactions as a dry run, on the states after these slots. The learner answers only
 /// if every object is exactly at its slot, and has room for another receipt.
 /// </summary>

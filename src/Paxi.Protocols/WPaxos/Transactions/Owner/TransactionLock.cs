@@ -71,7 +71,7 @@ internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState ini
             _tie = new TieState.InDoubt(vote);
 
             // The announcement of the part's proposer is often on its way.
-            host.TellRole(WPaxosRoles.Learner, new TieQuery(host.Start.Object, vote.Place.Slot));
+            host.TellRole(WPaxosRoles.Learner, new ExecutionQuery(host.Start.Object, vote.Place.Slot));
             ReportDoubt(failures: 0);
         }
 
@@ -149,10 +149,11 @@ internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState ini
     }
 
     /// <summary>Whether another replica resolved the transaction, in a ballot that this one has not seen.</summary>
-    public readonly bool IsOvertaken(TieKnown known) => UnreservedTie is not null && known.Executed > slots.Decided;
+    public readonly bool IsOvertaken(ExecutionKnown known) =>
+        UnreservedTie is not null && known.Executed > slots.Decided;
 
     /// <summary>Applies the learner's report if it is about the last decided slot and has new information.</summary>
-    public bool TryUpdateTie(TieKnown known)
+    public bool TryUpdateTie(ExecutionKnown known)
     {
         var isUpdate = _tie is TieInquiry || (UnreservedTie is { } record && known.Tie?.Id != record.Id);
         if (!isUpdate || known.Executed != slots.Decided)

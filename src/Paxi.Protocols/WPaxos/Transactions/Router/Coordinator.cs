@@ -567,7 +567,7 @@ internal sealed class Coordinator(
         }
         else
         {
-            owners.Tell(known.Object, known);
+            owners.Tell(known.Object, known.ForOwner());
         }
     }
 
@@ -753,7 +753,7 @@ internal sealed class Coordinator(
         else if (transaction is Settlement settlement)
         {
             settlement.Step = new Rechecking();
-            router.Tell(WPaxosRoles.Learner, new TieQuery(settlement.Found, 0));
+            router.Tell(WPaxosRoles.Learner, new TieQuery(settlement.Found));
         }
     }
 

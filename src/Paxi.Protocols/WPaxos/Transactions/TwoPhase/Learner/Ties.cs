@@ -17,8 +17,6 @@ internal sealed class Ties(
     private const int MaxUnsettled = 64;
 
     private readonly SortedDictionary<ObjectKey, Tie> _ties = [];
-    private readonly Dictionary<ObjectKey, (long Slot, IActorRef Asker)> _queries = [];
-    private readonly Queue<ObjectKey> _answerable = new();
     private readonly Random _random = context.Random(WPaxosRoles.Learner);
 
     public int Count => _ties.Count;
@@ -68,41 +66,11 @@ internal sealed class Ties(
         }
     }
 
-    /// <summary>Answers at once if the query's slot is executed, and otherwise when it is.</summary>
-    public void OnQuery(TieQuery query, IActorRef asker)
+    public void OnQuery(TieQuery query, IActorRef router)
     {
-        if (table.Executed(query.Object) < query.Slot)
-        {
-            _queries[query.Object] = (query.Slot, asker);
-        }
-        else
-        {
-            Answer(query.Object, asker);
-        }
+        var last = table.Find(query.Object);
+        router.Tell(new TieKnown(query.Object, last.Slot, Of(query.Object), last.Ballot));
     }
-
-    public void OnExecuted(Place place)
-    {
-        if (_queries.Count > 0 && _queries.TryGetValue(place.Object, out var query) && place.Slot >= query.Slot)
-        {
-            _answerable.Enqueue(place.Object);
-        }
-    }
-
-    /// <summary>Call this at the end of a message. Before that, an executed slot may not have its tie yet.</summary>
-    public void AnswerQueries()
-    {
-        while (_answerable.TryDequeue(out var key))
-        {
-            if (_queries.Remove(key, out var query))
-            {
-                Answer(key, query.Asker);
-            }
-        }
-    }
-
-    private void Answer(ObjectKey key, IActorRef asker) =>
-        asker.Tell(new TieKnown(key, table.Executed(key), Of(key), table.Find(key).Ballot));
 
     /// <summary>
     /// The deadline is randomized, so that one replica settles the transaction before the others try.

@@ -132,7 +132,7 @@ internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, Ow
                 }
 
                 host.Answer(client, primary);
-                host.AskLearner(client, new Executing(primary), new TieQuery(primary.Object, 0));
+                host.AskLearner(client, new Executing(primary), new TieQuery(primary.Object));
                 break;
             case (_, Fencing):
                 Release(transaction, isCommitted: false);
