@@ -174,7 +174,6 @@ internal sealed class WPaxosProtocol : IProtocol
         var promises = context.Promises ?? Promises;
         var options = WPaxosOptions.Create(context.Settings) with
         {
-            HasLevels = promises.HasLevels,
             HasOwnQuorums = !promises.PlacementRules,
             OwnPolicy = StealPolicy is { } create ? () => create(context.Settings) : null,
         };

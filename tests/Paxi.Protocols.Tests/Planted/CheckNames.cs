@@ -25,7 +25,6 @@ internal static class CheckNames
     public const string Linearizability = SimulationRun.Linearizable;
     public const string Liveness = SimulationRun.Liveness;
     public const string VotesBounded = SimulationRun.VotesBounded;
-    public const string TransactionBytes = "bytes of a transaction";
     public const string CopiesStop = "old copies stop";
     public const string NoFalseAlarm = "no false divergence";
     public const string RolesFail = SimulationRun.RolesFail;

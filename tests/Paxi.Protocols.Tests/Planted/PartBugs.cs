@@ -50,26 +50,6 @@ internal static class PartBugs
     /// <summary>A sweep looks only at receipts, and not at the votes for parts that are not yet executed.</summary>
     public static Plants SweepIgnoresVotes => Changes<Freeze>(static freeze => freeze with { Tying = [] });
 
-    /// <summary>
-    /// At feature level 6, each hold names all objects, so a transaction's size is quadratic. Acceptors refuse a part
-    /// with that defect.
-    /// </summary>
-    public static Plants HoldNamesAllObjects => Owners(Seams.Intercepts(static () =>
-    {
-        Place[] all = [];
-        return message =>
-        {
-            if (message is GroupQuery query)
-            {
-                all = [.. query.Places.Select(static place => place with { Slot = place.Slot + 1 })];
-            }
-
-            return message is Put { Share: { Kind: ShareKind.Hold } hold } put
-                ? put with { Share = hold with { Places = all } }
-                : message;
-        };
-    }));
-
     public static ImmutableArray<PlantedBug> All { get; } =
     [
         InSwarm("part decided by its own quorum", "a part takes effect before the other parts have their quorums",

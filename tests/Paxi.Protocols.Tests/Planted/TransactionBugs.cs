@@ -13,7 +13,7 @@ using static Paxi.Protocols.Tests.Planted.CheckNames;
 
 namespace Paxi.Protocols.Tests.Planted;
 
-/// <summary>What is wrong with the refusals, the two-phase commit and the claims of WPaxos's transactions.</summary>
+/// <summary>What is wrong with the refusals, the stored two-phase commits and the claims of WPaxos's transactions.</summary>
 internal static class TransactionBugs
 {
     /// <summary>No bug: the learner finds the objects too large for one attempt of four, as if they grew and shrank between the copies of a command.</summary>
@@ -30,14 +30,16 @@ internal static class TransactionBugs
             "a coordinator that forgets a transaction before all have its outcome (Mohan, Lindsay and Obermarck, Transaction Management in R*, 1986)",
             static (right, context) => Props.Create(() => new ShortSighted(right, context))) with
         {
-            Options = Runs.Busy with { Level = Levels.TwoPhase },
+            Protocol = TwoPhaseWriter.Protocol,
+            Plans = TwoPhaseWriter.Plans,
         },
         OfThree("recovered votes that know too much", "every vote that phase 1 finds is taken to know that the slot before it is decided",
             "the simplest way to recover transactions together",
             Seams.Hands(static context => context.Sending(static (_, message) => KnowAll(message))), WPaxosRoles.Acceptor) with
         {
             Checks = [RolesFail, .. LostCommand],
-            Options = Runs.Busy with { Level = Levels.TwoPhase },
+            Protocol = TwoPhaseWriter.Protocol,
+            Plans = TwoPhaseWriter.Plans,
             Seeds = 2_000,
         },
         OfThree("claims that nobody hears", "each transaction steals a shared key, and so aborts its competitor",

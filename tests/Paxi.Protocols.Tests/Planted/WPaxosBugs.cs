@@ -56,9 +56,9 @@ internal static class WPaxosBugs
             "a two-phase commit whose second phase is lost for one participant (Gray and Lamport, Consensus on Transaction Commit, 2006, section 3)") with
         {
             Checks = [Acknowledged, Monotonic, Linearizability, ExactlyOnce, StatesEqual],
-            Options = Runs.Nine with { ZoneSizes = [3, 3, 3], Level = Levels.TwoPhase },
+            Protocol = TwoPhaseWriter.Protocol,
             Seeds = 300,
-            Plans = ManyTransactions,
+            Plans = TwoPhaseWriter.Plans,
             Plants = Learner((right, context) => Props.Create(() => new HalfHearted(right, context))),
         },
     ];

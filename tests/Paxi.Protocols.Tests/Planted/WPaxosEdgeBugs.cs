@@ -69,8 +69,8 @@ internal static class WPaxosEdgeBugs
             "a field that one of several messages leaves out") with
         {
             Checks = [Agreement, Quorum],
-            Options = Runs.Three with { Level = Levels.TwoPhase },
-            Plans = ManyTransactions,
+            Protocol = TwoPhaseWriter.Protocol,
+            Plans = TwoPhaseWriter.Plans,
             Plants = Acceptor(Seams.Hands(static context => context.Sending(static (_, message) => message is Promise promise
                 ? promise with { Votes = [.. promise.Votes.Select(static vote => vote.Share?.Kind == ShareKind.Hold ? vote with { Share = null } : vote)] }
                 : message))),
@@ -78,8 +78,9 @@ internal static class WPaxosEdgeBugs
         OfThree("commit lost before its releases", "an acceptor that starts does not find a commit that is its last vote for the object",
             "presumed abort, where the commit record is not forced (Mohan, Lindsay and Obermarck, Transaction Management in R*, 1986)") with
         {
-            Options = Runs.One with { Level = Levels.TwoPhase },
-            Plans = ManyTransactions,
+            Protocol = TwoPhaseWriter.Protocol,
+            Options = Runs.One,
+            Plans = TwoPhaseWriter.Plans,
             Plants = Acceptor(Seams.Hands(WithoutLastCommits)),
         },
         OfThree("voter with an empty disk", "a replica that comes back without its promises, votes and states votes at once", Released) with
@@ -91,8 +92,8 @@ internal static class WPaxosEdgeBugs
             $"{Released}, where two that settled took the objects from each other for ever") with
         {
             Checks = [Liveness],
-            Options = Runs.Three with { Level = Levels.TwoPhase },
-            Plans = ManyTransactions,
+            Protocol = TwoPhaseWriter.Protocol,
+            Plans = TwoPhaseWriter.Plans,
             Plants = Learner((right, context) => Props.Create(() => new Unsettling(right, context))),
         },
     ];

@@ -74,7 +74,7 @@ public sealed class WPaxosSwarmTests
             coverage.Add(Run("wpaxos", options).Coverage);
         }
 
-        Assert.All(["crash when held", "crash when committed", "crash when released", "abandons"], name => Assert.True(coverage[name] > 0, name));
+        Assert.All(["crash when held", "crash when committed", "crash when released"], name => Assert.True(coverage[name] > 0, name));
     }
 
     [Theory]

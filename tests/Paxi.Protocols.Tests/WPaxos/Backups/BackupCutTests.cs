@@ -77,7 +77,7 @@ public sealed class BackupCutTests : BackupScenario
     [InlineData(Omission.Completion)]
     public void A_transaction_is_completed_if_its_release_comes_after_the_cut(Omission omission)
     {
-        Start(level: Levels.TwoPhase);
+        Start(bug: TwoPhaseWriter.Planted);
         Transfer("1");
         var backup = PauseAt(Begin(omission, All), BackupStep.Cut);
         IsLost = static (_, _, sent) => Releases(sent);

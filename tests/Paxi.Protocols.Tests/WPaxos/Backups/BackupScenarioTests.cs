@@ -13,19 +13,19 @@ namespace Paxi.Protocols.Tests.WPaxos.Backups;
 public sealed class BackupScenarioTests : BackupScenario
 {
     [Theory]
-    [InlineData(Omission.None, Levels.TwoPhase)]
-    [InlineData(Omission.FirstWait, Levels.TwoPhase)]
-    [InlineData(Omission.None, Levels.OneRound)]
-    [InlineData(Omission.FirstWait, Levels.OneRound)]
-    public void An_acknowledged_transaction_of_a_failed_zone_is_saved(Omission omission, int level)
+    [InlineData(Omission.None, true)]
+    [InlineData(Omission.FirstWait, true)]
+    [InlineData(Omission.None, false)]
+    [InlineData(Omission.FirstWait, false)]
+    public void An_acknowledged_transaction_of_a_failed_zone_is_saved(Omission omission, bool isTwoPhase)
     {
-        Start(level: level);
+        Start(bug: isTwoPhase ? TwoPhaseWriter.Planted : null);
         Transfer("1", "3.1");
         Pass(1);
         IsLost = (from, _, sent) =>
-            from == "3.1" && (level == Levels.TwoPhase ? Releases(sent) : sent is Decided or DecidedUpTo);
+            from == "3.1" && (isTwoPhase ? Releases(sent) : sent is Decided or DecidedUpTo);
         Transfer("2", "3.1");
-        Pass(level == Levels.TwoPhase ? 0.3 : 0);
+        Pass(isTwoPhase ? 0.3 : 0);
         Cluster.Node("3.1").Crash();
 
         Assert.Equal(omission == Omission.None, Finish(Begin(omission, "1.1 2.1 3.1")) == "a=2 b=2");
@@ -72,7 +72,7 @@ public sealed class BackupScenarioTests : BackupScenario
     [InlineData(Omission.Completion)]
     public void A_transaction_is_completed_if_its_release_comes_after_the_copy(Omission omission)
     {
-        Start(level: Levels.TwoPhase);
+        Start(bug: TwoPhaseWriter.Planted);
         Transfer("1");
         var backup = PauseAt(BeginWithoutCut(omission, "1.1 2.1 3.1"), BackupStep.List);
         IsLost = static (_, _, sent) => Releases(sent);

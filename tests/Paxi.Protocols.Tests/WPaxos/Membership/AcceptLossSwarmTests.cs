@@ -46,9 +46,10 @@ public sealed class AcceptLossSwarmTests : IDisposable
         {
             Seed = (ulong)seed,
             Network = new NetworkOptions { Loss = 0.01 },
-            SupportedLevel = seed % 5 == 0 ? Levels.TwoPhase : Levels.OneRound,
+            SupportedLevel = Levels.OneRound,
         };
-        var zones = _zones = new LossCluster(settings, nodes: seed % 2 == 0 ? 3 : 1, options);
+        var zones = _zones = new LossCluster(
+            settings, nodes: seed % 2 == 0 ? 3 : 1, options, writesTwoPhaseCommits: seed % 5 == 0);
         var cluster = zones.Cluster;
         _random = cluster.World.Random.Fork("test");
         Array.ForEach([1, 1, 2, 2, 3, 3], WriteAffected);

@@ -255,7 +255,7 @@ public sealed class AcceptLossTests
     public void An_unfinished_two_phase_commit_is_settled_by_what_survives(
         bool hasCommit, bool hasHold, int between, string primary, string held)
     {
-        using var zones = new LossCluster(options: new ClusterOptions { SupportedLevel = Levels.TwoPhase });
+        using var zones = new LossCluster(writesTwoPhaseCommits: true);
         for (var number = 0; number < between; number++)
         {
             zones.ClientIn(3).SendOutsideHistory(new Set($"east/m{number}", default), static _ => { });

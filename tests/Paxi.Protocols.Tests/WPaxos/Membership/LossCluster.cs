@@ -39,8 +39,14 @@ internal sealed class LossCluster : IDisposable
     private readonly Dictionary<int, SimulatedClient> _clients = [];
     private readonly CheckSuite _restored;
 
-    public LossCluster(string settings = Rules, int nodes = 1, ClusterOptions? options = null)
+    public LossCluster(
+        string settings = Rules, int nodes = 1, ClusterOptions? options = null, bool writesTwoPhaseCommits = false)
     {
+        if (writesTwoPhaseCommits)
+        {
+            Plant = static (role, context) => role == WPaxosRoles.Owners ? TwoPhaseWriter.Install(context) : context;
+        }
+
         options = (options ?? new()) with { Zones = 3, Nodes = nodes, Settings = settings, IsNew = true };
         Cluster = new SimulatedCluster(new Protocol(this), options);
         _restored = new CheckSuite(

@@ -1,7 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Planted;
@@ -94,11 +93,11 @@ public sealed class QuorumReadTests
     public void A_key_that_a_committed_transaction_holds_is_stale_only_with_the_planted_bug(bool isPlanted)
     {
         Predicate<object> isLost = static _ => false;
-        var plants = WPaxosBugs.Owners(
-            Seams.Hands(context => context.Sending((_, message) => isLost(message) ? null : message)));
+        var plants = WPaxosBugs.Owners(Seams.Hands(
+            context => TwoPhaseWriter.Install(context).Sending((_, message) => isLost(message) ? null : message)));
         plants = isPlanted ? plants.AddRange(QuorumReadBugs.IgnoresHolds) : plants;
         var protocol = new PlantedProtocol(QuorumReadBugs.All[0] with { Plants = plants });
-        using var cluster = Start(California, Virginia, "read = log", protocol: protocol, level: Levels.TwoPhase);
+        using var cluster = Start(California, Virginia, "read = log", protocol: protocol);
         cluster.Simulated.Tolerates = isPlanted ? Tolerated.Everything : default;
         cluster.Do(California, Write("a"));
         cluster.Do(California, new Put("k", new byte[] { 1 }));
@@ -135,11 +134,9 @@ public sealed class QuorumReadTests
 
     /// <summary>The first read goes to the owner, and measures the distances.</summary>
     private static ThreeRegionCluster Start(
-        int owner, int reader, string settings = "", int nodes = 1, IProtocol? protocol = null,
-        int level = Epoch.HighestLevel)
+        int owner, int reader, string settings = "", int nodes = 1, IProtocol? protocol = null)
     {
-        var cluster = new ThreeRegionCluster(
-            $"{NoMoves}\n{settings}", protocol ?? WPaxosProtocol.WPaxos, nodes, level);
+        var cluster = new ThreeRegionCluster($"{NoMoves}\n{settings}", protocol ?? WPaxosProtocol.WPaxos, nodes);
         cluster.Do(owner, Write("k"));
         cluster.Advance(1);
         for (var read = 0; read < 2; read++)

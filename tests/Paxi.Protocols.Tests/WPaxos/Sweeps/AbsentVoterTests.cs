@@ -144,11 +144,11 @@ public sealed class AbsentVoterTests : SweepScenario
     }
 
     [Theory]
-    [InlineData(Levels.TwoPhase)]
-    [InlineData(Levels.OneRound)]
-    public void A_transaction_whose_primary_was_erased_is_abandoned_after_one_slot(int level)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_transaction_whose_primary_was_erased_is_abandoned_after_one_slot(bool isTwoPhase)
     {
-        Start(level: level);
+        Start(bug: isTwoPhase ? TwoPhaseWriter.Planted : null);
         Do("3.1", new Set("b", "before"u8.ToArray()));
         Enumerable.Range(0, 10).ToList().ForEach(_ => Bury("a", at: "3.1"));
         Pass(0.1);
@@ -168,7 +168,7 @@ public sealed class AbsentVoterTests : SweepScenario
 
         // The isolated replica has kept sending its parts.
         proposals.RemoveAll(static proposal => proposal.Share?.Kind == ShareKind.Part);
-        ShareKind? ending = level == Levels.TwoPhase ? ShareKind.Abandon : null;
+        ShareKind? ending = isTwoPhase ? ShareKind.Abandon : null;
         Assert.Contains(proposals, one => $"{one.Place.Object}" == "b" && one.Share?.Kind == ending);
         Assert.All(proposals, static proposal => Assert.InRange(proposal.Place.Slot, 1, 4));
     }

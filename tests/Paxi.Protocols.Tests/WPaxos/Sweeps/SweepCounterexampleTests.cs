@@ -1,6 +1,5 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
@@ -12,6 +11,11 @@ namespace Paxi.Protocols.Tests.WPaxos;
 [Trait("Category", "medium")]
 public sealed class SweepCounterexampleTests : SweepScenario
 {
+    private static readonly PlantedBug s_ignoresTies = SweepBugs.TiesAreIgnored with
+    {
+        Plants = SweepBugs.TiesAreIgnored.Plants.Concat(TwoPhaseWriter.Planted.Plants).ToDictionary(),
+    };
+
     private static readonly Get s_leasedRead = new("k") { Mode = ReadMode.Leader, Timeout = TimeSpan.FromSeconds(0.1) };
 
     [Fact]
@@ -89,7 +93,7 @@ public sealed class SweepCounterexampleTests : SweepScenario
         });
 
     [Fact]
-    public void A_committed_transaction_outlasts_a_sweep() => Compare(SweepBugs.TiesAreIgnored, () =>
+    public void A_committed_transaction_outlasts_a_sweep() => Compare(s_ignoresTies, () =>
     {
         Isolate("3.1");
         Do("1.1", new Set("a", Value()));
@@ -98,11 +102,12 @@ public sealed class SweepCounterexampleTests : SweepScenario
         Do("1.1", new Transact([new Delete("a"), new Set("b", Value())]));
         Bury("gone");
         return !NextErased().Contains("a");
-    }, Levels.TwoPhase);
+    }, TwoPhaseWriter.Planted);
 
-    private void Compare(PlantedBug bug, Func<bool> isCorrect, int level = Epoch.HighestLevel)
+    /// <param name="correct">The planted roles that the run without the bug needs too.</param>
+    private void Compare(PlantedBug bug, Func<bool> isCorrect, PlantedBug? correct = null)
     {
-        Start($"{Eager}, {FarRule}, read = leader", bug, level: level);
+        Start($"{Eager}, {FarRule}, read = leader", bug);
         Cluster.Tolerates = Tolerated.Everything;
         using (Cluster)
         {
@@ -110,7 +115,7 @@ public sealed class SweepCounterexampleTests : SweepScenario
         }
 
         Heal();
-        Start($"{Eager}, {FarRule}, read = leader", level: level);
+        Start($"{Eager}, {FarRule}, read = leader", correct);
         Assert.True(isCorrect());
     }
 }

@@ -142,7 +142,7 @@ public sealed class SweepTests : SweepScenario
     [Fact]
     public void The_primary_of_an_unfinished_transaction_stays()
     {
-        Start(level: Levels.TwoPhase);
+        Start(bug: TwoPhaseWriter.Planted);
         Bury("a");
         Bury("gone");
         IsLost = static (_, _, message) => message is Accepts { Proposals: [{ Share.Kind: ShareKind.Commit }] };

@@ -3,9 +3,9 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>The owners role as the coordinator of transactions, at one feature level.</summary>
-public abstract class CoordinatorSpec(int level)
-    : OwnersSpec("retransmit-interval = 50ms, heartbeat-interval = 20ms, election-timeout = 100ms", level: level)
+/// <summary>The owners role as the coordinator of transactions.</summary>
+public abstract class CoordinatorSpec()
+    : OwnersSpec("retransmit-interval = 50ms, heartbeat-interval = 20ms, election-timeout = 100ms")
 {
     /// <summary>The only object for which phase 1 has begun since the last call.</summary>
     protected string Asked() =>

@@ -158,9 +158,9 @@ public sealed class GroupTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Transactions_continue_while_the_upgrade_is_finished_and_use_parts_only_afterwards()
+    public void Transactions_continue_while_the_upgrade_is_finished()
     {
-        using var cluster = new ThreeRegionCluster(level: Levels.TwoPhase);
+        using var cluster = new ThreeRegionCluster(level: Levels.OneRound);
         var simulated = cluster.Simulated;
         var loop = new SwapLoop(cluster, clients: 6);
         simulated.SupportedLevel = Epoch.HighestLevel;
@@ -170,13 +170,14 @@ public sealed class GroupTests(ITestOutputHelper output)
             cluster.Advance(2);
         }
 
-        Assert.Equal(0, simulated.Coverage["further parts"]);
         simulated.World.Adopt();
         simulated.Tell(new ReplicaId(Ohio, 1), FinishUpgrade.Instance, static _ => { });
-        cluster.Advance(Seconds);
-
+        cluster.Advance(1);
         Assert.Equal(Epoch.HighestLevel, simulated.Epochs.Newest.Level);
-        Assert.InRange(simulated.Coverage["further parts"], 1, long.MaxValue);
+
+        var partsBefore = simulated.Coverage["further parts"];
+        cluster.Advance(Seconds);
+        Assert.InRange(simulated.Coverage["further parts"], partsBefore + 1, long.MaxValue);
         loop.Stop();
         AssertConverged(cluster);
     }

@@ -5,8 +5,8 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>The slots that a coordinator proposes from feature level 7 on.</summary>
-public sealed class JointRoundTests() : CoordinatorSpec(Levels.OneRound)
+/// <summary>The slots that a coordinator proposes.</summary>
+public sealed class JointRoundTests : CoordinatorSpec
 {
     [Fact]
     public void The_objects_are_taken_in_parallel_and_all_parts_are_proposed_together()

@@ -1,7 +1,6 @@
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
@@ -19,12 +18,10 @@ public sealed class LargeTransactionTests
     private static readonly ReplicaId s_first = new(1, 1);
 
     /// <summary>Its own effect has made the objects too large for the copy that the client sends to the next replica.</summary>
-    [Theory]
-    [InlineData(Levels.TwoPhase)]
-    [InlineData(Levels.OneRound)]
-    public void The_retry_of_a_transaction_that_took_effect_is_not_refused(int level)
+    [Fact]
+    public void The_retry_of_a_transaction_that_took_effect_is_not_refused()
     {
-        using var cluster = Start(level: level);
+        using var cluster = Start();
         var client = cluster.AddClient(null, static settings => settings with { Timeout = TimeSpan.FromSeconds(20), RetryInterval = TimeSpan.FromMilliseconds(300) });
         Array.ForEach(["y2", "y3"], key => client.Execute(new Set(key, Value(900_000))));
         Array.ForEach(["x", "y"], key => client.Execute(new Set(key, Value(1))));
@@ -130,13 +127,11 @@ public sealed class LargeTransactionTests
         Assert.Null(client.Execute(new Transact([.. keys.Select(static key => new Set(key, Value(1)))])).Error);
     }
 
-    [ExtendedTheory]
-    [InlineData(Levels.TwoPhase)]
-    [InlineData(Levels.OneRound)]
+    [ExtendedFact]
     [Trait("Category", "swarm")]
-    public void Old_versions_do_not_limit_a_transaction(int level)
+    public void Old_versions_do_not_limit_a_transaction()
     {
-        using var cluster = Start(level: level);
+        using var cluster = Start();
         var client = cluster.AddClient();
         string[] keys = [.. Enumerable.Range(0, 26).Select(static key => $"k{key}")];
         foreach (var bytes in new[] { 1_000_000, 1_000_001, 1 })
@@ -205,12 +200,11 @@ public sealed class LargeTransactionTests
         return (after.Network - before.Network, after.Votes - before.Votes);
     }
 
-    private static SimulatedCluster Start(int delay = 1, int level = Epoch.HighestLevel)
+    private static SimulatedCluster Start(int delay = 1)
     {
         var cluster = new SimulatedCluster(WPaxosProtocol.WPaxos, new ClusterOptions
         {
             Network = new NetworkOptions { Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(delay)) },
-            SupportedLevel = level,
         });
         cluster.Start();
         cluster.World.Advance(TimeSpan.FromMilliseconds(500));

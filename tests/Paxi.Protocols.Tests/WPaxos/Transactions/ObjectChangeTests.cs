@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>The changes that holds and commits carry at feature level 6.</summary>
+/// <summary>The changes that the parts of a transaction carry.</summary>
 public sealed class ObjectChangeTests
 {
     /// <summary>Few different values, so that equal ones make the old versions hard to recognize.</summary>

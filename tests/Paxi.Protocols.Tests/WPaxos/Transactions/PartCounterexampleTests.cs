@@ -152,25 +152,6 @@ public sealed class PartCounterexampleTests
         }
     }
 
-    [Fact]
-    public void The_size_of_a_two_phase_commit_is_linear_in_its_keys()
-    {
-        var options = s_options with
-        {
-            SupportedLevel = Levels.TwoPhase,
-            MoreChecks = static () => [new TransactionBytesCheck()],
-        };
-        Assert.Equal(("2", null), Run(null, Schedule, options));
-        Assert.Equal(TransactionBytes, Run(HoldNamesAllObjects, Schedule, options).Check);
-
-        static string Schedule(PartCluster cluster)
-        {
-            var keys = Enumerable.Range(0, 32).Select(static number => $"{number}".PadLeft(32, 'k'));
-            cluster.Do("1.1", SetAll(string.Join(' ', keys.Append("a")), "2"));
-            return cluster.Read("1.1", "a");
-        }
-    }
-
     /// <summary>Only the coordinator votes for the part in b, so a later write takes that slot.</summary>
     private static string LoseSecondPart(PartCluster cluster)
     {

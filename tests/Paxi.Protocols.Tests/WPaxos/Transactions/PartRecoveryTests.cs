@@ -13,7 +13,6 @@ public sealed class PartRecoveryTests : CoordinatorSpec
     private static readonly Share s_part = new(ShareKind.Part, s_id, s_places, Batch.NoOp, []) { HasChanges = true };
 
     public PartRecoveryTests()
-        : base(Levels.OneRound)
     {
         Propose("y=1");
         Assert.Equal("y", Asked());

@@ -1,9 +1,9 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Xunit;
 using Put = Paxi.Actors.Store.Put;
@@ -20,18 +20,20 @@ public sealed class StoredTransactionTests : SweepScenario
     private static readonly string[] s_names = ["x", "y", "z"];
     private static readonly ObjectKey[] s_keys = Array.ConvertAll(s_names, static name => new ObjectKey(name));
 
+    private Batch _command = Batch.NoOp;
+
     [Theory]
-    [InlineData(Levels.WithoutTransactions, true)]
-    [InlineData(Levels.TwoPhase, true)]
-    [InlineData(Levels.TwoPhase, false)]
-    [InlineData(Levels.OneRound, true)]
-    [InlineData(Levels.OneRound, false)]
-    public void It_takes_effect_exactly_if_its_commit_is_stored(int level, bool isCommitted)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void It_takes_effect_exactly_if_its_commit_is_stored(bool isCommitted)
     {
-        Start("store.reclaim = off", level: Levels.WithoutTransactions);
+        var withoutDryRuns = new PlantedBug("no dry runs", "", "")
+        {
+            Checks = [],
+            Plants = WPaxosBugs.Learner(Seams.Intercepts(() => TakeCommand)),
+        };
+        Start("store.reclaim = off", withoutDryRuns, level: Levels.OneRound);
         var votes = CreateVotes();
-        IsLost = static (_, _, message) => message is Prepare;
-        Cluster.SupportedLevel = level;
         foreach (var node in Cluster.Nodes.Where(static node => node.IsUp).ToList())
         {
             node.Crash();
@@ -39,11 +41,8 @@ public sealed class StoredTransactionTests : SweepScenario
             node.Start();
         }
 
-        Pass(2);
-        Cluster.World.Adopt();
-        Cluster.Tell(Cluster.Replicas[0], FinishUpgrade.Instance, static _ => { });
-        Until(() => Cluster.Epochs.Newest.Level == level);
         Heal();
+        Pass(2);
 
         var values = Enumerable.Reverse(s_names).Select(name => Do("2.1", new Get(name)).Text);
         Assert.Equal(isCommitted ? "old new new" : "old old old", string.Join(' ', values));
@@ -52,11 +51,27 @@ public sealed class StoredTransactionTests : SweepScenario
         Cluster.CheckConverged();
     }
 
+    /// <summary>Records the transaction's command, and spoils its dry run, so that no part is proposed.</summary>
+    private object TakeCommand(object message)
+    {
+        if (message is not GroupQuery query)
+        {
+            return message;
+        }
+
+        _command = query.Transactions[0].Command;
+        return query with { IsAnswered = true };
+    }
+
     /// <summary>The commit in x, a hold with the command in y, and a brief hold in z, which is only read.</summary>
     private Proposal[] CreateVotes()
     {
         var (proposed, states) = (new Dictionary<ObjectKey, Proposal>(), new Dictionary<ObjectKey, ObjectState>());
-        IsLost = (_, to, message) => Record(message) || (to == "3.1" && message is Accepts or Decided);
+        IsLost = (_, to, message) =>
+        {
+            Record(message);
+            return to == "3.1" && message is Accepts or Decided;
+        };
 
         // 3.1 misses the writes, and so is sent their states.
         Array.ForEach(s_names, name => Do("1.1", new Set(name, "old")));
@@ -64,29 +79,27 @@ public sealed class StoredTransactionTests : SweepScenario
         var places = Array.ConvertAll(s_keys, key => proposed[key].Place with { Slot = 2 });
         var before = Array.ConvertAll(s_keys, key => WPaxosWire.ReadHeader(states[key].State).State);
 
-        // The slot that would refuse the transaction is lost.
         Condition[] areOld = [.. s_names.Select(static name => Condition.Holds(name, "old"))];
         var transaction = new Conditional(areOld, [new Put("x", "new"), new Put("y", "new")], []);
         Cluster.ClientAt("1.1").Execute(transaction with { Timeout = TimeSpan.FromSeconds(0.2) });
 
-        var (id, command) = (new TransactionId(9, 1), proposed[s_keys[0]].Batch);
+        var id = new TransactionId(9, 1);
         var commit = new Share(ShareKind.Commit, id, places, Batch.NoOp, [default, before[1], before[2]]);
-        var hold = new Share(ShareKind.Hold, id, places, command, [before[0], default, before[2]]);
+        var hold = new Share(ShareKind.Hold, id, places, _command, [before[0], default, before[2]]);
         var brief = new Share(ShareKind.Hold, id, [places[0], places[2]], Batch.NoOp, []);
         return
         [
-            new(places[0], command, commit, Decided: 1),
+            new(places[0], _command, commit, Decided: 1),
             new(places[1], Batch.NoOp, hold, Decided: 1),
             new(places[2], Batch.NoOp, brief, Decided: 1),
         ];
 
-        bool Record(IWireMessage message)
+        void Record(IWireMessage message)
         {
             var sent = message is ObjectState one ? [one] : (message as BulkStates)?.States ?? [];
             sent.ToList().ForEach(state => states[state.Place.Object] = state);
             var proposals = (message as Accepts)?.Proposals ?? [];
             proposals.ToList().ForEach(proposal => proposed[proposal.Place.Object] = proposal);
-            return proposals.Any(static proposal => proposal.Share is not null);
         }
     }
 }

@@ -5,8 +5,8 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>How a coordinator admits and routes transactions and takes their objects, however it commits.</summary>
-public abstract class TransactionTests(int level) : CoordinatorSpec(level)
+/// <summary>How a coordinator admits and routes transactions and takes their objects.</summary>
+public sealed class TransactionTests : CoordinatorSpec
 {
     [Fact]
     public void A_burst_of_transactions_starts_a_bounded_number_of_actors()
@@ -122,8 +122,4 @@ public abstract class TransactionTests(int level) : CoordinatorSpec(level)
         Propose("x,y=2", sequence: 2);
         Assert.Contains("y 2 ", Steps(), StringComparison.Ordinal);
     }
-
-    public sealed class AtLevel6() : TransactionTests(Levels.TwoPhase);
-
-    public sealed class AtLevel7() : TransactionTests(Levels.OneRound);
 }

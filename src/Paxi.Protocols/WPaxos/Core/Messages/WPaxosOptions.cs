@@ -1,6 +1,5 @@
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Common;
 using static Paxi.Actors.Configuration.OptionReader;
@@ -54,9 +53,6 @@ internal sealed record WPaxosOptions : ProtocolOptions
 
     /// <summary>Whether a round goes only to a quorum at first, instead of whole zones.</summary>
     internal bool IsThrifty { get; }
-
-    /// <summary>Whether <see cref="Epoch.Level"/> limits the formats. Otherwise the newest are always used.</summary>
-    internal bool HasLevels { get; init; }
 
     /// <summary>Whether an epoch must never get a placement, because that would replace the quorums.</summary>
     internal bool HasOwnQuorums { get; init; }

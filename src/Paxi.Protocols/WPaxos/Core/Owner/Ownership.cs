@@ -289,7 +289,7 @@ internal sealed class Ownership : OwnerState
     {
         if (_lock.TryAssignSlot(record))
         {
-            var isOutcome = record.Share is { Kind: ShareKind.Commit or ShareKind.Refusal };
+            var isOutcome = record.Share is { Kind: ShareKind.Refusal };
 
             // A part must stay the same when a later epoch proposes it again.
             var stamp = record.Share is { Kind: ShareKind.Part } ? null : Stamp;

@@ -212,12 +212,11 @@ internal sealed class RouterActor : RoleActor
                 _owners.ResumeInterrupted();
                 _leases.OnTick();
                 break;
+            case ITransactionMessage transaction:
+                _coordinator.Receive(transaction);
+                break;
             default:
-                if (!_coordinator.Receive(message))
-                {
-                    Unhandled(message);
-                }
-
+                Unhandled(message);
                 break;
         }
     }

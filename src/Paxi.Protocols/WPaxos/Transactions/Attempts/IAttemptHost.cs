@@ -12,9 +12,6 @@ internal interface IAttemptHost
     /// <summary>Begins a step that waits for the learner's answer to the question.</summary>
     void AskLearner(Transaction attempt, TransactionStep step, object question);
 
-    /// <summary>Sends the results of a decided group, after the learner has executed it.</summary>
-    void Answer(ClientTransaction group, Place primary);
-
     /// <param name="isStale">Whether the owner actor must give the object up.</param>
     void Unreserve(Transaction transaction, ObjectKey key, bool isStale = false);
 

@@ -38,10 +38,7 @@ internal abstract class Transaction(long number, ObjectKey[] objects, int failur
     /// <summary>The attempt fails unless it makes progress by then.</summary>
     public TimeSpan Deadline { get; set; }
 
-    /// <summary>
-    /// The state of the reserved objects, in the order of <see cref="Objects"/>, including the holds that were proposed
-    /// since.
-    /// </summary>
+    /// <summary>The state of the reserved objects, in the order of <see cref="Objects"/>.</summary>
     public List<Reserved> Reserved { get; } = [];
 
     /// <summary>The objects in which a proposal of the current step is undecided.</summary>

@@ -68,8 +68,7 @@ namespace Paxi.Protocols.WPaxos;
 // - Without a quorum, as after the loss of a zone, votes are executed as if decided. A part is then executed only if
 //   its record is known to be decided, or all parts are found (SurvivingRecords.cs).
 //
-// A wpaxos cluster at feature level 6 runs a two-phase commit instead (TwoPhaseCommit.cs), and one below that level
-// refuses transactions.
+// A journal may also have an unfinished two-phase commit of an earlier release, which is settled (TwoPhaseCommit.cs).
 
 // The local messages of a transaction, between the router's Coordinator, the owner actors and the learner.
 
@@ -107,8 +106,7 @@ internal sealed record Put(long Number, Batch Batch, Share? Share)
 }
 
 /// <summary>Owner → router: the proposal of the <see cref="Put"/> is decided.</summary>
-internal sealed record PutDone(ObjectKey Object, long Number, long Slot)
-    : INoSerializationVerificationNeeded, ITransactionMessage;
+internal sealed record PutDone(ObjectKey Object, long Number) : INoSerializationVerificationNeeded, ITransactionMessage;
 
 /// <summary>Router → owner: resume the waiting requests.</summary>
 /// <param name="IsStale">

@@ -120,7 +120,7 @@ internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState ini
         {
             _undecided = null;
             _tie = record.Share is { Ties: true } ? _tie : TieState.Free.Instance;
-            host.TellRouter(new PutDone(host.Start.Object, record.Number, slot));
+            host.TellRouter(new PutDone(host.Start.Object, record.Number));
         }
     }
 

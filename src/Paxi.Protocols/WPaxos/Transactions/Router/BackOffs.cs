@@ -69,5 +69,5 @@ internal sealed class BackOffs(RouterContext router)
     }
 
     /// <summary>The backoff after a failed attempt is over. The attempt stays here until it is removed.</summary>
-    internal sealed record Retry(Transaction Transaction) : INoSerializationVerificationNeeded;
+    internal sealed record Retry(Transaction Transaction) : INoSerializationVerificationNeeded, ITransactionMessage;
 }

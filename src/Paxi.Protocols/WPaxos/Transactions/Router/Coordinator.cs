@@ -1,7 +1,7 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -14,7 +14,7 @@ namespace Paxi.Protocols.WPaxos;
 /// "Transactions" in TransactionMessages.cs has the safety argument. A client's transaction first waits in the
 /// <see cref="TransactionQueue"/>, and an attempt serves a whole group.
 /// <code>
-/// ClientTransaction   Reserving → Reading → JointRounds      or TwoPhaseCommit at feature level 6
+/// ClientTransaction   Reserving → Reading → JointRounds
 ///                     Reserving → Closing                    if it is refused
 /// Settlement          Reserving → PartRecovery               or TwoPhaseCommit for a tie
 /// </code>
@@ -47,9 +47,6 @@ internal sealed class Coordinator(
 
     /// <summary>The election timeouts for which an attempt may make no progress, and a transaction may wait.</summary>
     private const int ProgressTimeouts = 3;
-
-    /// <summary>The <see cref="Epoch.Level"/> of the two-phase commit. Parts need a higher one.</summary>
-    private const int TwoPhaseLevel = 6;
 
     /// <summary>A waiting group is delayed by the duration of a round divided by this number.</summary>
     private const int GroupDelayDivisor = 8;
@@ -91,8 +88,6 @@ internal sealed class Coordinator(
 
     public long Failed { get; private set; }
 
-    private int Level => router.Options.HasLevels ? router.Replica.Epoch.Level : Epoch.HighestLevel;
-
     private JointRounds Rounds => field ??= new(this, owners);
 
     private PartRecovery Recovery => field ??= new(this, router, owners, Rounds);
@@ -102,60 +97,54 @@ internal sealed class Coordinator(
     /// <summary>The parts of the joint rounds in progress.</summary>
     public Proposal[] PartsInProgress() => [.. _running.Values.SelectMany(JointRounds.ProposalsOf)];
 
-    /// <summary>Returns false if the message is not about a transaction.</summary>
-    public bool Receive(object message)
+    public void Receive(ITransactionMessage message)
     {
         switch (message)
         {
             case Reserved reserved:
                 OnReserved(reserved);
-                return true;
+                break;
             case PutDone done:
                 OnPutDone(done);
-                return true;
+                break;
             case GroupTried tried:
                 OnGroupTried(tried);
-                return true;
+                break;
             case ReceiptKnown known:
                 if (_running.GetValueOrDefault(known.Number) is Settlement recovery)
                 {
                     Recovery.OnReceiptKnown(recovery, known.HasReceipt);
                 }
 
-                return true;
+                break;
             case TieKnown known:
                 SettleIfStillTied(known);
-                if (reservations.HolderOf(known.Object) is { } holder)
-                {
-                    TwoPhase.ReleaseIfExecuted(holder, known);
-                }
-
-                return true;
+                break;
             case Blocked blocked:
                 OnBlocked(blocked);
-                return true;
+                break;
             case DoubtEnded ended:
                 OnSettled(ended.Id);
-                return true;
+                break;
             case CleanupsDue due:
                 OnCleanupsDue(due);
-                return true;
+                break;
             case Claims claims:
                 if (router.IsFromMember(claims.From))
                 {
                     router.Contended.Record(claims);
                 }
 
-                return true;
+                break;
             case NextGroupDue due:
                 _queue.FreeKept(due.After);
                 FlushIfQueueHasChanged();
-                return true;
+                break;
             case BackOffs.Retry retry:
                 OnRetry(retry.Transaction);
-                return true;
+                break;
             default:
-                return false;
+                throw new UnreachableException($"{message.GetType().Name} is not a message for the router");
         }
     }
 
@@ -167,10 +156,7 @@ internal sealed class Coordinator(
         var transaction = new TransactionRequest(objects, request, router.Now);
         if (!_commands.Contains(transaction.Command))
         {
-            var refusal = Level < TwoPhaseLevel
-                ? "the cluster's feature level is too low for a transaction over several keys; "
-                    + "upgrade all replicas, and run `paxi upgrade finish`"
-                : _routing.ExplainMixedRules(objects);
+            var refusal = _routing.ExplainMixedRules(objects);
             Route(refusal is null ? transaction : transaction.RefusedFor(refusal));
         }
     }
@@ -373,7 +359,7 @@ internal sealed class Coordinator(
         TellLearnerAtFlush(question);
     }
 
-    public void Answer(ClientTransaction group, Place primary)
+    private void Answer(ClientTransaction group, Place primary)
     {
         Committed += group.Requests.Length;
         TellLearnerAtFlush(new Executed(primary.Slot, primary.Ballot, primary.Slot, group.Results));
@@ -415,14 +401,7 @@ internal sealed class Coordinator(
 
         group.Id = IdOf(group);
         group.Results = tried.Results;
-        if (Level > TwoPhaseLevel)
-        {
-            Rounds.Begin(group, parts, GroupShares.Name(group.Requests));
-        }
-        else
-        {
-            TwoPhase.Begin(group, parts, GroupShares.Name(group.Requests));
-        }
+        Rounds.Begin(group, parts, GroupShares.Name(group.Requests));
     }
 
     private void OnCleanupsDue(CleanupsDue due)
@@ -464,9 +443,9 @@ internal sealed class Coordinator(
         }
 
         ExtendDeadline(transaction);
-        if (transaction is Settlement settlement ? !settlement.IsOfParts : Level == TwoPhaseLevel)
+        if (transaction is Settlement { IsOfParts: false } settlement)
         {
-            TwoPhase.OnDecided(transaction, done);
+            TwoPhase.OnDecided(settlement, done.Object);
         }
         else if (transaction.Undecided.Count == 0)
         {
@@ -757,5 +736,5 @@ internal sealed class Coordinator(
         }
     }
 
-    private sealed record NextGroupDue(ClientTransaction After) : INoSerializationVerificationNeeded;
+    private sealed record NextGroupDue(ClientTransaction After) : INoSerializationVerificationNeeded, ITransactionMessage;
 }

@@ -141,7 +141,8 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
                 : (other, settlement.Found);
         }
 
-        // The replica that began a two-phase commit may still be running it. One that has lost a part's object is not.
+        // The replica that began a two-phase commit may still own its objects. One that has left a part in doubt
+        // has given them up.
         var (primary, ballot, _) = settlement.Share.Primary;
         var isLeftToCoordinator = claimant is null && failures == 0 && !settlement.IsOfParts;
         return isLeftToCoordinator && routes.Resolver(primary, ballot) is var resolver && resolver != router.Self

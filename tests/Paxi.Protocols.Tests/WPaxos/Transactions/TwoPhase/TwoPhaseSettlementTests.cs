@@ -5,8 +5,8 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>An unfinished two-phase commit is settled at every level. These shares are from below level 6.</summary>
-public abstract class TwoPhaseSettlementTests(int level) : CoordinatorSpec(level)
+/// <summary>An unfinished two-phase commit is settled. These shares are from below level 6.</summary>
+public sealed class TwoPhaseSettlementTests : CoordinatorSpec
 {
     /// <summary>The coordinator has failed before its commit, so that slot is first filled with a no-op.</summary>
     [Fact]
@@ -71,6 +71,21 @@ public abstract class TwoPhaseSettlementTests(int level) : CoordinatorSpec(level
         Found(new Proposal(places[2], Batch.NoOp, hold with { Places = [places[0], places[2]] }));
         Assert.Equal("y 2 Release, z 2 Release", Steps());
         Assert.Equal("y 3, x 2", Steps());
+    }
+
+    /// <summary>The holds do not name each other, and none waits until another is abandoned.</summary>
+    [Fact]
+    public void Holds_without_a_commit_are_abandoned_together()
+    {
+        var hold = Share(ShareKind.Hold) with { Command = Batch.NoOp, States = [], HasChanges = true };
+        var other = Places[1] with { Object = Key("z") };
+        Find(hold);
+        Assert.Equal("x", Asked());
+        Propose("z=1", session: 2);
+        Found(new Proposal(other, Batch.NoOp, hold with { Places = [Places[0], other] }));
+        PromisedByAll("x", Ballot(1, "1.1"));
+        Assert.Equal("x 1", Steps());
+        Assert.Equal("y 2 Abandon, z 2 Abandon", Steps());
     }
 
     /// <summary>A rival takes the primary each time. Without a backoff, neither of them would finish.</summary>
@@ -164,10 +179,4 @@ public abstract class TwoPhaseSettlementTests(int level) : CoordinatorSpec(level
         Assert.Equal($"{vote.Place.Object} 1 {vote.Share!.Kind}", Steps());
         Advance(20);
     }
-
-    public sealed class AtLevel5() : TwoPhaseSettlementTests(Levels.WithoutTransactions);
-
-    public sealed class AtLevel6() : TwoPhaseSettlementTests(Levels.TwoPhase);
-
-    public sealed class AtLevel7() : TwoPhaseSettlementTests(Levels.OneRound);
 }

@@ -1,57 +1,50 @@
-// The two-phase commit of feature level 6, which release da70e9b6 runs too. A cluster writes it until
-// `paxi upgrade finish`. At any level, a journal may have an unfinished one, which is then settled.
+// Stored two-phase commits. Earlier releases commit transactions in this way at feature levels up to 6. This release
+// begins none, but it settles (completes or abandons) an unfinished one, which a journal of any level may have. The
+// outcome is in another object's log on a quorum, so no replica can convert its own journal instead.
 //
-// The coordinator reserves the objects x < y < ... of a group T, and executes T as a dry run, as it does for a record
-// (WPaxosMessages.cs). Each of the following steps begins when the previous one is decided:
+// A transaction T over the objects x < y < ... has these records. Each was proposed only after those in the line above
+// it were decided:
 //
 //   slot j of y (and so on)   Hold      its primary (slot i of x), and T's change of y
 //   slot i of x               Commit    all held objects, and T's change of x: T has happened, and is answered
 //   slot j + 1 of y           Release   the change takes effect on y; or Abandon: it does not
 //   slot i + 1 of x           a no-op   x is free again
 //
-// An object whose last slot is a Hold or a Commit is tied to T, and that share is its tie. A replica that steals a tied
-// object acquires the objects of T and settles T, which means that it completes or abandons it. T is committed exactly
-// if its Commit is decided in slot i of x. If that slot is still empty, the replica first fills it with a no-op. After
-// a Commit, slot i + 1 is proposed only when all objects are released. So if x is beyond slot i, a remaining Hold is
-// abandoned. Only the replica that placed the Holds proposes the Commit, after they are decided, and in the ballot in
-// which it reserved x. Its attempt fails if it loses any of the objects.
+// Below level 6, a Hold and a Commit carry the command and whole states instead of changes (Share.cs).
+//
+// An object whose last slot is a Hold or a Commit is tied to T, and that share is its tie. A replica that finds a tied
+// object reserves the objects of T. T is committed exactly if its Commit is decided in slot i of x, so there are three
+// cases:
+//
+//   x is tied to T          It releases all objects that T still holds, and only then proposes slot i + 1.
+//   slot i is empty         It fills that slot with a no-op, and then abandons the Hold.
+//   any other state of x    It abandons the Hold. After a Commit, x would not be beyond slot i while a Hold remains.
+//
+// This does not assume that T's coordinator has stopped. In a rolling upgrade, a replica of release 1f541300 may begin
+// T just before the epoch that raises the level, and may still propose the Commit. But only that replica does so, after
+// all Holds are decided, and in the ballot in which it reserved x. So the Commit and the no-op compete for slot i like
+// any two proposals, and only one is decided. Both releases settle by the same rules.
 //
 // No command may follow a Hold or a Commit before T is settled. But phase 1 merges the votes of several owners, and may
 // find one owner's Hold before another's write. To detect that, an owner proposes after a Hold or a Commit only when it
 // knows that slot to be decided. A later vote that states less must therefore come from an owner that had another value
 // in that slot. The new owner discards the one of these two votes that has the lower ballot
 // (ObjectPhase1.DiscardDeadVotes).
-//
-// Shares from below level 6 carry the command and whole states instead of changes (Share.cs).
 
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Runs and settles two-phase commits.
+/// Settles stored two-phase commits.
 /// <code>
-/// ClientTransaction   PlacingHolds → Committing → Executing → Releasing → Closing
-/// Settlement          Releasing → Closing     if the primary has the commit
-///                     Fencing → Releasing     if it has not; the holds are abandoned
+/// Releasing → Closing     if the primary has the commit
+/// Fencing → Releasing     if it has not; the holds are abandoned
 /// </code>
 /// </summary>
 internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, OwnerPool owners)
 {
-    /// <param name="parts">The group's parts, which become its commit and its holds.</param>
-    /// <param name="commands">The batch of the commit.</param>
-    public void Begin(ClientTransaction group, Share[] parts, Batch commands)
-    {
-        group.Step = new PlacingHolds(parts[0] with { Kind = ShareKind.Commit }, commands);
-        for (var index = 1; index < parts.Length; index++)
-        {
-            var hold = parts[index] with { Kind = ShareKind.Hold };
-            group.Reserved[index] = group.Reserved[index] with { Tie = hold };
-            host.Propose(group, index, Batch.NoOp, hold);
-        }
-    }
-
     /// <summary>All objects are reserved, so the commit's slot at the primary now determines the outcome.</summary>
     public void Settle(Settlement settlement)
     {
@@ -89,118 +82,74 @@ internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, Ow
         }
     }
 
-    /// <summary>Call this for each decided proposal of an attempt that runs or settles a two-phase commit.</summary>
-    public void OnDecided(Transaction transaction, PutDone done)
+    /// <summary>Call this for each decided proposal of the settlement.</summary>
+    public void OnDecided(Settlement settlement, ObjectKey key)
     {
-        var isReleased = transaction.Step is Releasing;
-        if (transaction.Undecided.Count == 0)
+        var isReleased = settlement.Step is Releasing;
+        if (settlement.Undecided.Count == 0)
         {
-            Advance(transaction, done.Slot);
+            Advance(settlement);
         }
 
         if (isReleased)
         {
-            host.Unreserve(transaction, done.Object);
+            host.Unreserve(settlement, key);
         }
     }
 
-    /// <summary>The commit is executed here first, so that the primary comes first in every observed order.</summary>
-    /// <param name="transaction">The attempt that has reserved the reported object.</param>
-    public void ReleaseIfExecuted(Transaction transaction, TieKnown known)
+    private void Advance(Settlement settlement)
     {
-        if (transaction.Step is Executing executing && known.Object == executing.Primary.Object
-            && known.Executed >= executing.Primary.Slot)
+        switch (settlement.Step)
         {
-            Release(transaction, isCommitted: true);
-        }
-    }
-
-    /// <param name="slot">The slot of the step's last proposal.</param>
-    private void Advance(Transaction transaction, long slot)
-    {
-        switch (transaction, transaction.Step)
-        {
-            case (_, PlacingHolds holding):
-                transaction.Step = new Committing(holding.Commit.Primary);
-                host.Propose(transaction, 0, holding.Commands, holding.Commit);
+            case Fencing:
+                Release(settlement, isCommitted: false);
                 break;
-            case (ClientTransaction client, Committing { Primary: var primary }):
-                if (slot != primary.Slot)
-                {
-                    throw new InvariantException("a commit is decided in the slot that its holds name",
-                        $"they name slot {primary.Slot} of {primary.Object}, and it is in {slot}");
-                }
-
-                host.Answer(client, primary);
-                host.AskLearner(client, new Executing(primary), new TieQuery(primary.Object));
-                break;
-            case (_, Fencing):
-                Release(transaction, isCommitted: false);
-                break;
-            case (_, Releasing releasing):
-                Close(transaction, releasing.IsCommitted);
+            case Releasing releasing:
+                Close(settlement, releasing.IsCommitted);
                 break;
             default:
-                host.End(transaction);
+                host.End(settlement);
                 break;
         }
     }
 
-    private void Release(Transaction transaction, bool isCommitted)
+    private void Release(Settlement settlement, bool isCommitted)
     {
-        transaction.Step = new Releasing(isCommitted);
-        for (var index = 1; index < transaction.Objects.Length; index++)
+        settlement.Step = new Releasing(isCommitted);
+        for (var index = 1; index < settlement.Objects.Length; index++)
         {
-            if (transaction.Reserved[index].Tie is { Kind: ShareKind.Hold } hold && hold.Id == transaction.Id)
+            if (settlement.Reserved[index].Tie is { Kind: ShareKind.Hold } hold && hold.Id == settlement.Id)
             {
                 var (batch, kind) = isCommitted ? (hold.Command, ShareKind.Release) : (Batch.NoOp, ShareKind.Abandon);
-                host.Propose(transaction, index, batch, hold.Of(kind));
+                host.Propose(settlement, index, batch, hold.Of(kind));
             }
         }
 
         if (!isCommitted)
         {
             // Each hold is abandoned by a separate settlement, which must reserve the primary first.
-            host.Unreserve(transaction, transaction.Objects[0]);
+            host.Unreserve(settlement, settlement.Objects[0]);
         }
 
-        if (transaction.Undecided.Count == 0)
+        if (settlement.Undecided.Count == 0)
         {
-            Close(transaction, isCommitted);
+            Close(settlement, isCommitted);
         }
     }
 
-    private void Close(Transaction transaction, bool isCommitted)
+    private void Close(Settlement settlement, bool isCommitted)
     {
-        if (transaction is Settlement)
-        {
-            host.OnSettled(transaction.Id);
-        }
-
+        host.OnSettled(settlement.Id);
         if (isCommitted)
         {
-            transaction.Step = new TransactionStep.Closing();
-            host.Propose(transaction, 0, Batch.NoOp, null);
+            settlement.Step = new TransactionStep.Closing();
+            host.Propose(settlement, 0, Batch.NoOp, null);
         }
         else
         {
-            host.End(transaction);
+            host.End(settlement);
         }
     }
-
-    /// <summary>The holds must be decided.</summary>
-    /// <param name="Commit">The share that is proposed at the primary afterwards.</param>
-    /// <param name="Commands">The batch of that proposal.</param>
-    private sealed record PlacingHolds(Share Commit, Batch Commands) : TransactionStep
-    {
-        public override bool MayRetry => true;
-    }
-
-    /// <summary>The commit must be decided.</summary>
-    private sealed record Committing(Place Primary) : TransactionStep;
-
-    /// <summary>The learner must execute the commit.</summary>
-    private sealed record Executing(Place Primary) : TransactionStep;
 
     /// <summary>A no-op must be decided at the primary, so that the commit can never be.</summary>
     private sealed record Fencing : TransactionStep;
