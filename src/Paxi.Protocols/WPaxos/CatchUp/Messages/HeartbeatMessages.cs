@@ -5,6 +5,16 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
+// Failure detection. The role "peers" of each voter sends a heartbeat to every other member.
+//
+//   Peers (another replica)            Peers                          Router
+//     | PeerHeartbeat ---------------> |                                |
+//     x                                | PeerLate --------------------> |  after half an election timeout of silence
+//                                      | PeerSuspected ---------------> |  after a whole one
+//
+// The router steals an object of a suspected owner when a request for it arrives. A steal is safe at any time, so a
+// wrong suspicion costs only a phase 1.
+
 /// <summary>A heartbeat, or what the failure detector concludes from the heartbeats.</summary>
 internal interface IFailureDetectionMessage;
 

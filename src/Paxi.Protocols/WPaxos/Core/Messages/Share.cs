@@ -4,7 +4,7 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The kind of a transaction's entry in an object's log. WPaxosMessages.cs describes parts and cleanups, and
+/// The kind of a transaction's entry in an object's log. TransactionMessages.cs describes parts and cleanups, and
 /// TwoPhaseCommit.cs the first four kinds.
 /// </summary>
 internal enum ShareKind : byte

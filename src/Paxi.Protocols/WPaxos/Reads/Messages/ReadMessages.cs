@@ -6,8 +6,9 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
-//   reads, for many objects at once      replicas of Q2
-//   Owner      Router (parent)         Acceptors ...            Learner
+// Linearizable reads. One round confirms the reads of many objects at once.
+//
+//   Owner      Router (parent)         Acceptors of Q2          Learner
 //     | ------->   | Confirm (round) ----> |                       |
 //     |            | <-- Confirmed (round) |   nothing is written  |
 //     |            | a quorum: the reads ------------------------> |  answers from its state

@@ -2,6 +2,19 @@ using Akka.Actor;
 
 namespace Paxi.Protocols.WPaxos;
 
+// What a replica stores, and when it may delete a vote. The acceptor and the learner write to the same journal.
+//
+//   Acceptor                               Learner
+//     | stores a vote, syncs, and answers    |
+//     |                                      |  executes the decided slot, and adds it to the executed log
+//     | CheckpointWanted ------------------> |  writes checkpoints of objects
+//     | <--------------------- Checkpointed  |  after the sync
+//     | deletes the votes up to those slots  |
+//
+// Safety. A vote is deleted only after the object's checkpoint, or that slot in the executed log, is synced. So for
+// each slot in which an acceptor has voted, its promise reports either the vote, or that its durable state covers the
+// slot. Other decisions are learned again after a restart. JournalLogs.cs has the records and the rules of recovery.
+
 /// <summary>A message about the journal, which a role passes to the part that writes its records.</summary>
 internal interface IStorageMessage;
 

@@ -6,7 +6,7 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Proposes the parts of a record, and tells their owner actors that they are decided only when all have a quorum (rule
-/// 2 in WPaxosMessages.cs).
+/// 2 in TransactionMessages.cs).
 /// </summary>
 internal sealed class JointRounds(IAttemptHost host, OwnerPool owners)
 {

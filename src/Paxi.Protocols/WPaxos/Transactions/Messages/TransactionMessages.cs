@@ -68,6 +68,10 @@ namespace Paxi.Protocols.WPaxos;
 // - Without a quorum, as after the loss of a zone, votes are executed as if decided. A part is then executed only if
 //   its record is known to be decided, or all parts are found (SurvivingRecords.cs).
 //
+// A transaction across placement rules is refused: if the zone with one part were lost, objects that should survive
+// that would stay in doubt forever. Competing transactions queue at one replica, and ContendedObjects.cs shows why they
+// finish.
+//
 // A journal may also have an unfinished two-phase commit of an earlier release, which is settled (TwoPhaseCommit.cs).
 
 // The local messages of a transaction, between the router's Coordinator, the owner actors and the learner.
