@@ -17,7 +17,7 @@ internal sealed class FailureDetector(ReplicaContext context, WPaxosOptions opti
 
     public VoteSet AllMembers => VoteSet.All(peers.Length);
 
-    /// <summary>The members with which this replica exchanged messages at its last heartbeat, including itself.</summary>
+    /// <summary>This replica and the peers with which it exchanged messages, as of its last heartbeat.</summary>
     public VoteSet Reached { get; private set; }
 
     /// <summary>Whether those are a phase-2 quorum for all keys.</summary>

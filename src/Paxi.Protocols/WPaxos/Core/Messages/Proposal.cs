@@ -18,7 +18,7 @@ namespace Paxi.Protocols.WPaxos;
 /// </param>
 internal sealed record Proposal(Place Place, Batch Batch, Share? Share = null, long Decided = 0)
 {
-    /// <summary>A copy omits <see cref="Form"/>, which a change would invalidate, and <see cref="IsOnlyCopy"/>.</summary>
+    /// <summary>A copy omits the cached encoding, which a change would invalidate, and the local flag.</summary>
     private Proposal(Proposal other)
     {
         Place = other.Place;

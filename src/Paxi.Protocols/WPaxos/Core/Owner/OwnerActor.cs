@@ -3,32 +3,21 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The leader of one object (WPaxos, section 3). It steals the object with phase 1 if this replica does not own it, and
-/// then gets its commands decided with phase 2. It is a child of <see cref="RouterActor"/>, through which it
-/// communicates with the replicas.
+/// The leader of one object (WPaxos, section 3). If this replica does not own the object, the actor steals it with
+/// phase 1, which is like an election in Raft. In phase 2, it proposes the votes that phase 1 found again, and then
+/// the clients' requests. It is a child of <see cref="RouterActor"/>, through which it communicates with the replicas.
 /// <code>
-/// Idle           → ChoosingBallot   a request, a handover or a reservation arrives
-/// Idle           → BackingOff       the same, after a lost ballot
-/// BackingOff     → ChoosingBallot   the backoff ends
-/// ChoosingBallot → Preparing        the local acceptor has reported the highest ballot; phase 1 begins
-/// ChoosingBallot → Idle             that ballot is another replica's, and the request need not steal
-/// Preparing      → Ownership        a phase-1 quorum has promised, and none has a checkpoint; phase 2 begins
-/// Preparing      → FetchingState    a phase-1 quorum has promised, and a checkpoint covers the first slots
-/// FetchingState  → Ownership        the local learner has executed or fetched those slots; phase 2 begins
-/// either of them → AwaitingLease    instead of Ownership, if the previous owner may still read under a lease
-/// AwaitingLease  → Ownership        that replica has promised too, or its lease has expired; phase 2 begins
-/// Preparing and later states → Idle      a higher ballot is seen, or a timeout ends
-/// Idle, Ownership            → Retired   the router passivates the actor, and nothing is in progress
-/// Retired → Idle, Ownership              the router gives the actor another object, which is cheaper than a new actor
+/// Idle → ChoosingBallot → Preparing → FetchingState → AwaitingLease → Ownership
+///                         phase 1     both only if they are needed    phase 2
 /// </code>
-/// <c>Acquiring</c> means BackingOff or ChoosingBallot, and <c>Elected</c> means FetchingState or AwaitingLease.
+/// A higher ballot or a timeout leads back to <c>Idle</c>. After a lost ballot, the next attempt begins with
+/// <c>BackingOff</c>. An actor without work is <c>Retired</c>, and the router may then give it another object.
 /// </summary>
-internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
+internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
 {
     private OwnerState _state = OwnerState.Idle.Instance;
 
@@ -56,15 +45,17 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 
     public TimeSpan Now => Context.System.Clock().MonotonicClock;
 
-    public Queue<(OwnedRequest Request, TimeSpan Since)> Waiting { get; } = new();
+    public ObjectSlots? Slots => (_state as Ownership)?.Slots;
 
-    public Reservation? Reservation { get; private set; }
+    public WaitingRequests Waiting { get; } = new();
+
+    /// <summary>The owner's part in transactions over several objects. It is null until it is needed.</summary>
+    public OwnerTransactions? Transactions { get; private set; }
+
+    /// <summary>The owner's part in the garbage collection of sessions. It is null until it is needed.</summary>
+    public OwnerSweep? Sweep { get; private set; }
 
     private ObjectKey Key => Start.Object;
-
-    private WPaxosOptions Options => Start.Options;
-
-    private int WaitingCommands => Waiting.Sum(static waiting => waiting.Request.Batch.Count);
 
     public static Props Props(OwnerStart start) => Akka.Actor.Props.Create(() => new OwnerActor(start));
 
@@ -72,101 +63,51 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 
     public void TellRole(string role, object message) => Start.Context.Role(role).Tell(message, Self);
 
-    /// <summary>
-    /// Repeats the proposals that an epoch change interrupted. The ballot is still this replica's, so no phase 1 is
-    /// needed. They are wrapped in a local promise only to reuse the code that proposes the votes of phase 1 again.
-    /// </summary>
-    protected override void PreStart()
-    {
-        if (Start is { Interrupted: { } open, Context: var replica, Owned: var ballot, Decided: var decided })
-        {
-            var found = new ObjectPhase1(ballot, decided, replica.Quorums);
-            var promise = new Promise(
-                replica.Self, Key, ballot, FirstSlot: decided + 1, IsLast: true, Truncated: 0, Decided: 0, Votes: open);
-            var outcome = found.Add(replica.Quorums.IndexOf(replica.Self), promise);
-
-            // This replica has already waited for the previous owner's lease, so no holder is listed.
-            var lease = new PreviousLease(this, ballot);
-            lease.OnWon();
-            _state = outcome == PromiseOutcome.Taken
-                ? new OwnerState.FetchingState(found, lease, TieInquiry.Begin(this, decided))
-                : throw new InvariantException(
-                    "interrupted proposals follow the decided slots", $"those of object {Key} do not follow {decided}");
-        }
-    }
-
-    protected override void PostStop() => Start.Stopped.Value ??= (_state as Ownership)?.ToStopped();
-
     protected override void OnReceive(object message)
     {
         switch (message)
         {
+            // Requests and phase 2.
             case Serve serve:
                 OnServe(serve);
                 break;
-            case SlotDecided decided when _state is Ownership ownership:
-                _losses = Math.Max(0, _losses - ownership.OnDecided(decided));
+            case SlotDecided decided:
+                OnSlotDecided(decided);
                 break;
             case FillDue:
                 _isFillDueQueued = false;
-                (_state as Ownership)?.Fill();
+                Fill();
                 break;
+
+            // A steal, in the order of its steps.
             case TakeOver:
                 OnTakeOver();
                 break;
-            case BackOffEnded when _state is OwnerState.BackingOff backingOff:
-                ChooseBallot(backingOff.MustSteal);
+            case BackOffEnded:
+                OnBackOffEnded();
                 break;
-            case ObjectKnown known when _state is OwnerState.ChoosingBallot choosing:
-                BeginPhase1(known, choosing.MustSteal);
+            case ObjectKnown known:
+                OnObjectKnown(known);
                 break;
-            case Promise promise when _state is Preparing preparing:
-                OnPromise(preparing, promise);
+            case Preparing.IMessage preparing:
+                (_state as Preparing)?.Receive(preparing);
                 break;
-            case Preparing.RetransmitDue when _state is Preparing preparing:
-                OnRetransmitDue(preparing);
+            case Promise promise:
+                OnPromise(promise);
                 break;
-            case Preparing.Deferred deferred when _state is Preparing && deferred.Ballot == _highest:
-                Timers.Cancel(Preparing.RetransmitDue.Instance);
+            case ExecutionKnown known:
+                OnExecutionKnown(known);
                 break;
-            case Preparing.Resumed resumed when _state is Preparing preparing && resumed.Ballot == _highest:
-                preparing.Start();
-                break;
-            case Promise promise when _state is OwnerState.Elected elected:
-                OnLatePromise(elected, promise);
-                break;
-            case Promise promise when _state is Ownership ownership && promise.Object == Key:
-                ownership.NoteDecided(promise.Decided);
-                break;
-            case AwaitingLease.CheckDue when _state is AwaitingLease awaiting:
-                BeginPhase2OrWait(awaiting);
-                break;
-            case ExecutionKnown known when known.Object == Key:
-                OnLearnerReport(known);
-                break;
-            case TieInquiry.RepeatDue:
+            case ExecutionInquiry.RepeatDue:
                 OnInquiryDue();
                 break;
+            case PreviousLease.CheckDue:
+                OnLeaseCheckDue();
+                break;
+
+            // The end of the ownership, and the reuse of the actor.
             case BallotSeen seen:
                 OnBallotSeen(seen.Ballot);
-                break;
-            case Reserve reserve:
-                OnReserve(reserve);
-                break;
-            case Put put when _state is Ownership ownership:
-                ownership.ProposeTransactionRecord(put);
-                break;
-            case Unreserve unreserve:
-                OnUnreserve(unreserve);
-                break;
-            case RecheckDoubt recheck:
-                (_state as Ownership)?.ReportDoubt(recheck.Failures);
-                break;
-            case CleanUp cleanup:
-                (_state as Ownership)?.CleanUp(cleanup);
-                break;
-            case TrimSessions trim:
-                (_state as Ownership)?.Trim(trim);
                 break;
             case Rest:
                 RetireIfIdle();
@@ -174,27 +115,19 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case OwnerStart next when _state is OwnerState.Retired:
                 Assign(next);
                 break;
-            case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put
-                or ExecutionKnown or AwaitingLease.CheckDue or Preparing.Deferred or Preparing.Resumed:
-                // The state that waited for this message has ended.
+
+            case ITransactionMessage transaction:
+                Transactions ??= new OwnerTransactions(this);
+                Transactions.Receive(transaction);
+                break;
+            case TrimSessions trim:
+                Sweep ??= new OwnerSweep(this);
+                Sweep.Receive(trim);
                 break;
             default:
                 Unhandled(message);
                 break;
         }
-    }
-
-    [MemberNotNull(nameof(Start))]
-    private void Assign(OwnerStart start)
-    {
-        Start = start;
-        start.Stopped.Value = null;
-        _highest = start.Owned;
-        _losses = 0;
-        _random = null;
-        _state = start.Owned.IsZero
-            ? OwnerState.Idle.Instance
-            : Ownership.Resume(this, start.Owned, start.Decided, start.HasNewSlot);
     }
 
     // Requests.
@@ -211,33 +144,31 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 
         if (request.IsRead && _state is Ownership { CanRead: true } readable)
         {
-            readable.OfferRead(request);
+            OwnerReads.Offer(this, readable.Slots, request);
             return;
         }
 
         var now = Now;
-        if (Waiting.TryPeek(out var oldest) && now - oldest.Since > Options.MaxWait)
+        if (Waiting.LongestWait(now) > Start.Options.MaxWait)
         {
             // The queue is so slow that this request's client would time out before the request completes.
-            (_state as Ownership)?.RecheckTie();
+            Transactions?.OnRequestsOverdue();
             TellRouter(new Dropped(Key, [request]));
             return;
         }
 
-        Waiting.Enqueue((request, now));
-        switch (_state)
+        Waiting.Add(request, now);
+        if (_state is Ownership ownership)
         {
-            case Ownership ownership:
-                FillNowOrQueue(ownership);
-                break;
-            case OwnerState.Idle:
-                Acquire(mustSteal: serve.Mode == ServeMode.Steal);
-                break;
-            case OwnerState.Acquiring acquiring when serve.Mode == ServeMode.Steal:
-                acquiring.MustSteal = true;
-                break;
-            default:
-                break;
+            FillNowOrSoon(ownership);
+        }
+        else if (serve.Mode == ServeMode.Steal)
+        {
+            Steal();
+        }
+        else if (_state is OwnerState.Idle)
+        {
+            Acquire(mustSteal: false);
         }
     }
 
@@ -245,19 +176,246 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     {
         if (_state is OwnerState.Idle)
         {
-            Acquire(mustSteal: true);
+            Steal();
         }
-        else if (_state is Ownership ownership && Reservation is null)
+        else
         {
-            ownership.ReportTie();
+            Transactions?.ReportUnfinished();
         }
     }
+
+    // Phase 1.
+
+    public void Steal()
+    {
+        switch (_state)
+        {
+            case OwnerState.Idle:
+                Acquire(mustSteal: true);
+                break;
+            case OwnerState.Acquiring acquiring:
+                acquiring.MustSteal = true;
+                break;
+            case OwnerState.Retired:
+                TellRouter(new Lost(Key, _highest, [], Waited: 0));
+                break;
+            default:
+                // Phase 1 has already begun.
+                break;
+        }
+    }
+
+    public void StealWithoutBackOff()
+    {
+        if (_state is OwnerState.Idle or OwnerState.BackingOff)
+        {
+            Timers.Cancel(BackOffEnded.Instance);
+            ChooseBallot(mustSteal: true);
+        }
+        else
+        {
+            Steal();
+        }
+    }
+
+    /// <summary>The backoff grows with each lost ballot, so that dueling proposers do not go on forever.</summary>
+    private void Acquire(bool mustSteal)
+    {
+        if (_losses == 0)
+        {
+            ChooseBallot(mustSteal);
+            return;
+        }
+
+        _state = new OwnerState.BackingOff(mustSteal);
+        _random ??= Start.Context.Random($"owner-{Key}");
+        var longest = Neighbours.MaxBackOff(_losses, Start.Options.HeartbeatInterval / 4, _roundTrip);
+        var ticks = _random.NextInt64(TimeSpan.TicksPerMillisecond, longest.Ticks + TimeSpan.TicksPerMillisecond);
+        Timers.StartSingleTimer(BackOffEnded.Instance, BackOffEnded.Instance, TimeSpan.FromTicks(ticks));
+    }
+
+    private void OnBackOffEnded()
+    {
+        if (_state is OwnerState.BackingOff backingOff)
+        {
+            ChooseBallot(backingOff.MustSteal);
+        }
+    }
+
+    private void ChooseBallot(bool mustSteal)
+    {
+        _state = new OwnerState.ChoosingBallot(mustSteal);
+        TellRole(WPaxosRoles.Acceptor, new ObjectQuery(Key));
+    }
+
+    /// <summary>Begins phase 1 with a ballot above the highest one that the local acceptor knows.</summary>
+    private void OnObjectKnown(ObjectKnown known)
+    {
+        if (_state is not OwnerState.ChoosingBallot choosing)
+        {
+            return;
+        }
+
+        _highest = Ballot.Max(_highest, known.Ballot);
+        var hasOtherOwner = !_highest.IsZero && _highest.Owner != Start.Context.Self;
+        if (hasOtherOwner && !choosing.MustSteal && !Start.HasFixedOwners)
+        {
+            // The router forwards the requests to that owner.
+            Resign();
+            return;
+        }
+
+        if (_highest.Counter + 1 >= Ballot.LargestCounter)
+        {
+            GiveUp();
+            return;
+        }
+
+        var previous = _highest;
+        _highest = previous.Next(Start.Context.Self);
+        _state = Preparing.Begin(this, _highest, previous, known.Decided);
+    }
+
+    private void OnPromise(Promise promise)
+    {
+        switch (_state)
+        {
+            case Preparing preparing:
+                preparing.OnPromise(promise);
+                if (preparing.IsWon)
+                {
+                    OnWon(preparing);
+                }
+
+                break;
+            case OwnerState.Elected elected:
+                OnLatePromise(elected, promise);
+                break;
+            case Ownership ownership when promise.Object == Key:
+                ownership.NoteDecided(promise.Decided);
+                break;
+            default:
+                break;
+        }
+    }
+
+    /// <summary>Slots that a checkpoint covers have no votes, so the learner must have their state first.</summary>
+    private void OnWon(Preparing preparing)
+    {
+        var promises = preparing.Promises;
+        var covered = promises.Base;
+        Timers.CancelAll();
+        preparing.Lease.OnWon();
+        TellRouter(new Won(Key, promises.Ballot, covered, promises.StateSource, preparing.Previous));
+        if (covered > 0)
+        {
+            _state = new OwnerState.FetchingState(promises, preparing.Lease, ExecutionInquiry.Begin(this, covered));
+        }
+        else
+        {
+            BeginPhase2AfterLease(promises, preparing.Lease, new ExecutionKnown(Key, Executed: 0, Tie: null));
+        }
+    }
+
+    // Between the phases.
+
+    private void OnExecutionKnown(ExecutionKnown known)
+    {
+        if (known.Object != Key)
+        {
+            // This answers a query about the actor's previous object.
+            return;
+        }
+
+        if (_state is OwnerState.FetchingState fetching && known.Executed >= fetching.Inquiry.Slot)
+        {
+            fetching.Inquiry.End();
+            BeginPhase2AfterLease(fetching.Promises, fetching.Lease, known);
+            return;
+        }
+
+        Transactions?.OnExecutionKnown(known);
+        (_state as Ownership)?.NoteDecided(known.Executed);
+    }
+
+    private void OnInquiryDue()
+    {
+        var inquiry = _state is OwnerState.FetchingState fetching ? fetching.Inquiry : Transactions?.Inquiry;
+        if (inquiry is null)
+        {
+            Timers.Cancel(ExecutionInquiry.RepeatDue.Instance);
+        }
+        else
+        {
+            inquiry.Repeat();
+        }
+    }
+
+    /// <summary>A promise after the quorum still matters if it is the previous owner's: it ends the lease.</summary>
+    private void OnLatePromise(OwnerState.Elected elected, Promise promise)
+    {
+        elected.Lease.OnPromise(promise);
+        if (promise.Object == Key)
+        {
+            elected.Promises.NoteDecided(promise.Decided);
+        }
+
+        if (elected is OwnerState.AwaitingLease awaiting && awaiting.Lease.HasEnded(awaiting.Learned))
+        {
+            Timers.Cancel(PreviousLease.CheckDue.Instance);
+            BeginPhase2(awaiting.Promises, awaiting.Learned);
+        }
+    }
+
+    private void OnLeaseCheckDue()
+    {
+        if (_state is OwnerState.AwaitingLease awaiting)
+        {
+            BeginPhase2AfterLease(awaiting.Promises, awaiting.Lease, awaiting.Learned);
+        }
+    }
+
+    /// <summary>Nothing may be proposed while the previous owner may still answer reads under its lease.</summary>
+    private void BeginPhase2AfterLease(ObjectPhase1 promises, PreviousLease lease, ExecutionKnown learned)
+    {
+        if (lease.HasEnded(learned))
+        {
+            BeginPhase2(promises, learned);
+        }
+        else
+        {
+            _state = new OwnerState.AwaitingLease(promises, lease, learned);
+            lease.AskHolder(learned, firstSlot: promises.Last + 1);
+        }
+    }
+
+    // Phase 2.
+
+    /// <param name="learned">The last slot that the local learner has executed.</param>
+    private void BeginPhase2(ObjectPhase1 promises, ExecutionKnown learned)
+    {
+        if (promises.Ballot != _highest)
+        {
+            throw new InvariantException(
+                "phase 2 begins in the highest ballot seen",
+                $"object {Key} has won {promises.Ballot} and seen {_highest}");
+        }
+
+        var covered = promises.Base;
+        promises.NoteDecided(learned.Executed);
+        Transactions ??= new OwnerTransactions(this);
+        Transactions.FindUnfinished(promises, covered, learned);
+        _state = Ownership.Begin(this, promises, covered);
+        Fill();
+    }
+
+    public void Fill() => (_state as Ownership)?.Fill();
 
     /// <summary>
     /// Proposes a request immediately if nothing is in flight. Otherwise it waits for the messages that are in the
     /// mailbox now, so that requests that arrive together are proposed together.
     /// </summary>
-    private void FillNowOrQueue(Ownership ownership)
+    private void FillNowOrSoon(Ownership ownership)
     {
         if (_isFillDueQueued)
         {
@@ -274,216 +432,16 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         Self.Tell(FillDue.Instance);
     }
 
-    // Phase 1.
-
-    /// <summary>The backoff grows with each lost ballot, so that dueling proposers do not go on forever.</summary>
-    private void Acquire(bool mustSteal)
+    private void OnSlotDecided(SlotDecided decided)
     {
-        if (_losses == 0)
+        if (_state is Ownership ownership)
         {
-            ChooseBallot(mustSteal);
-            return;
-        }
-
-        _state = new OwnerState.BackingOff(mustSteal);
-        _random ??= Start.Context.Random($"owner-{Key}");
-        var longest = Neighbours.MaxBackOff(_losses, Options.HeartbeatInterval / 4, _roundTrip);
-        Timers.StartSingleTimer(BackOffEnded.Instance, BackOffEnded.Instance, TimeSpan.FromTicks(
-            _random.NextInt64(TimeSpan.TicksPerMillisecond, longest.Ticks + TimeSpan.TicksPerMillisecond)));
-    }
-
-    private void ChooseBallot(bool mustSteal)
-    {
-        _state = new OwnerState.ChoosingBallot(mustSteal);
-        TellRole(WPaxosRoles.Acceptor, new ObjectQuery(Key));
-    }
-
-    private void BeginPhase1(ObjectKnown known, bool mustSteal)
-    {
-        _highest = known.Ballot > _highest ? known.Ballot : _highest;
-        if (!mustSteal && !Start.HasFixedOwners && !_highest.IsZero && _highest.Owner != Start.Context.Self)
-        {
-            BecomeIdle([]);
-        }
-        else if (_highest.Counter + 1 >= Ballot.LargestCounter)
-        {
-            GiveUp();
-        }
-        else
-        {
-            var previous = _highest;
-            _highest = previous.Next(Start.Context.Self);
-            _state = Preparing.Begin(this, _highest, previous, known.Decided);
+            var decidedSlots = ownership.OnDecided(decided);
+            _losses = Math.Max(0, _losses - decidedSlots);
         }
     }
 
-    private void OnRetransmitDue(Preparing preparing)
-    {
-        if (preparing.IsOverdue)
-        {
-            GiveUp();
-        }
-        else
-        {
-            preparing.Retransmit();
-        }
-    }
-
-    private void OnPromise(Preparing preparing, Promise promise)
-    {
-        preparing.OnPromise(promise);
-        preparing.Lease.OnPromise(promise);
-        if (!preparing.IsWon)
-        {
-            return;
-        }
-
-        Timers.CancelAll();
-        var (promises, lease, covered) = (preparing.Promises, preparing.Lease, preparing.Promises.Base);
-        lease.OnWon();
-        TellRouter(new Won(Key, promises.Ballot, covered, promises.StateSource, preparing.Previous));
-        if (covered == 0)
-        {
-            BeginPhase2OrWait(new AwaitingLease(this, promises, lease, covered, new(Key, Executed: 0, Tie: null)));
-        }
-        else
-        {
-            _state = new OwnerState.FetchingState(promises, lease, TieInquiry.Begin(this, covered));
-        }
-    }
-
-    /// <summary>
-    /// A promise after the quorum matters if it is the previous owner's. It ends that replica's lease, and tells
-    /// whether its last part is decided.
-    /// </summary>
-    private void OnLatePromise(OwnerState.Elected elected, Promise promise)
-    {
-        elected.Lease.OnPromise(promise);
-        elected.Promises.NoteDecided(promise.Object == Key ? promise.Decided : 0);
-        if (elected is AwaitingLease { IsOver: true } awaiting)
-        {
-            Timers.Cancel(AwaitingLease.CheckDue.Instance);
-            BeginPhase2OrWait(awaiting);
-        }
-    }
-
-    // Phase 2.
-
-    /// <summary>Every won phase 1 ends here. The argument becomes the state only if a lease is still running.</summary>
-    private void BeginPhase2OrWait(AwaitingLease awaiting)
-    {
-        if (!awaiting.IsOver)
-        {
-            _state = awaiting;
-            awaiting.AskHolder();
-            return;
-        }
-
-        var promises = awaiting.Promises;
-        if (promises.Ballot != _highest)
-        {
-            throw new InvariantException(
-                "phase 2 begins in the highest ballot seen",
-                $"object {Key} has won {promises.Ballot} and seen {_highest}");
-        }
-
-        _state = Ownership.Begin(this, promises, awaiting.Covered, awaiting.Learned);
-    }
-
-    /// <summary>Handles the learner's report of the last executed slot, and of any transaction in it.</summary>
-    private void OnLearnerReport(ExecutionKnown known)
-    {
-        switch (_state)
-        {
-            case OwnerState.FetchingState fetching when known.Executed >= fetching.Inquiry.Slot:
-                fetching.Inquiry.End();
-                BeginPhase2OrWait(
-                    new AwaitingLease(this, fetching.Promises, fetching.Lease, fetching.Inquiry.Slot, known));
-                break;
-            case Ownership ownership when ownership.IsOvertaken(known):
-                Lose();
-                break;
-            case Ownership ownership:
-                ownership.OnTieKnown(known);
-                break;
-            default:
-                break;
-        }
-    }
-
-    private void OnInquiryDue()
-    {
-        switch ((_state as OwnerState.FetchingState)?.Inquiry ?? (_state as Ownership)?.Inquiry)
-        {
-            case null:
-                Timers.Cancel(TieInquiry.RepeatDue.Instance);
-                break;
-            case { IsOverdue: true }:
-                GiveUp();
-                break;
-            case var inquiry:
-                inquiry.Ask();
-                break;
-        }
-    }
-
-    // Transactions.
-
-    private void OnReserve(Reserve reserve)
-    {
-        if (_state is OwnerState.Retired)
-        {
-            TellRouter(new Lost(Key, _highest, [], 0));
-            return;
-        }
-
-        Reservation = new Reservation(reserve.Number);
-        switch (_state)
-        {
-            case OwnerState.Idle or OwnerState.BackingOff when !reserve.IsFirst:
-                // The transaction has already reserved other objects, and would lose them during a backoff.
-                Timers.Cancel(BackOffEnded.Instance);
-                ChooseBallot(mustSteal: true);
-                break;
-            case OwnerState.Idle:
-                Acquire(mustSteal: true);
-                break;
-            case OwnerState.Acquiring acquiring:
-                acquiring.MustSteal = true;
-                break;
-            case Ownership ownership:
-                ownership.Fill();
-                break;
-            default:
-                break;
-        }
-    }
-
-    private void OnUnreserve(Unreserve unreserve)
-    {
-        if (Reservation?.Number != unreserve.Number)
-        {
-            return;
-        }
-
-        Reservation = null;
-        if (unreserve.IsStale && _state is Ownership or OwnerState.Elected)
-        {
-            _losses++;
-            BecomeIdle([]);
-        }
-        else if (_state is Ownership { IsInJointRound: true })
-        {
-            // The round has failed, and this ballot can neither decide the part alone nor replace it (rule 2).
-            BecomeIdle([]);
-        }
-        else
-        {
-            (_state as Ownership)?.OnUnreserved();
-        }
-    }
-
-    // Giving the object up.
+    // The end of the ownership.
 
     private void OnBallotSeen(Ballot ballot)
     {
@@ -499,46 +457,78 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         }
     }
 
-    /// <summary>
-    /// Returns all requests to the router, including those in flight, so that the new owner gets them.
-    /// </summary>
-    private void Lose()
+    /// <summary>Returns all requests to the router, also those in flight, so that the new owner gets them.</summary>
+    public void Lose()
     {
-        var requests = new List<OwnedRequest>();
-        (_state as Ownership)?.Slots.CopyRequestsTo(requests);
         _losses++;
-        BecomeIdle(requests);
+        BecomeIdle(Slots?.RequestsInFlight() ?? []);
     }
 
     /// <summary>Drops the waiting requests. Their clients retry.</summary>
-    private void GiveUp()
+    public void GiveUp()
     {
-        TellRouter(new Dropped(Key, [.. Waiting.Select(static waiting => waiting.Request)]));
-        Waiting.Clear();
-        BecomeIdle([]);
+        TellRouter(new Dropped(Key, Waiting.TakeAll()));
+        Resign();
     }
 
-    /// <param name="requests">The proposed requests. They go back to the router, followed by the waiting ones.</param>
-    private void BecomeIdle(List<OwnedRequest> requests)
+    /// <summary>Returns the waiting requests to the router. This does not count as a lost ballot.</summary>
+    public void Resign() => BecomeIdle([]);
+
+    private void BecomeIdle(List<OwnedRequest> inFlight)
     {
-        var waited = WaitingCommands;
-        requests.AddRange(Waiting.Select(static waiting => waiting.Request));
-        Waiting.Clear();
-        (_state, Reservation, _hasGivenUp) = (OwnerState.Idle.Instance, null, true);
+        var waiting = Waiting.TakeAll();
+        var waitingCommands = waiting.Sum(static request => request.Batch.Count);
+        inFlight.AddRange(waiting);
+        _state = OwnerState.Idle.Instance;
+        _hasGivenUp = true;
+        Transactions = null;
+        Sweep = null;
         Timers.CancelAll();
-        TellRouter(new Lost(Key, _highest, requests, waited));
+        TellRouter(new Lost(Key, _highest, inFlight, waitingCommands));
     }
+
+    // The life of the actor. Reusing an actor is cheaper than starting one.
 
     private void RetireIfIdle()
     {
-        if (Waiting.Count == 0 && Reservation is null && _state is OwnerState.Idle or Ownership { IsAtRest: true })
+        var hasWork = !Waiting.IsEmpty || Transactions is { BlocksRequests: true };
+        if (hasWork || _state is not (OwnerState.Idle or Ownership { IsAtRest: true }))
         {
-            var slots = (_state as Ownership)?.Slots;
-            var hasNewSlot = _state is Ownership { HasNewSlot: true };
-            TellRouter(new Retire(Key, slots?.Ballot ?? default, slots?.Decided ?? 0, hasNewSlot, !_hasGivenUp));
-            (Start.Stopped.Value, _state) = ((_state as Ownership)?.ToStopped(), OwnerState.Retired.Instance);
+            return;
+        }
+
+        var stopped = (_state as Ownership)?.ToStopped();
+        TellRouter(new Retire(
+            Key, stopped?.Ballot ?? Ballot.Zero, stopped?.Decided ?? 0, stopped?.HasNewSlot ?? false, !_hasGivenUp));
+        Start.Stopped.Value = stopped;
+        _state = OwnerState.Retired.Instance;
+    }
+
+    [MemberNotNull(nameof(Start))]
+    private void Assign(OwnerStart start)
+    {
+        Start = start;
+        start.Stopped.Value = null;
+        _highest = start.Owned;
+        _losses = 0;
+        _random = null;
+        Transactions = null;
+        Sweep = null;
+        _state = start.Owned.IsZero ? OwnerState.Idle.Instance : Ownership.Resume(this);
+    }
+
+    /// <summary>Continues the proposals that a change of the membership has interrupted.</summary>
+    protected override void PreStart()
+    {
+        if (Start.Interrupted is { } open)
+        {
+            var promises = InterruptedProposals.AsPromises(Start, open);
+            var inquiry = ExecutionInquiry.Begin(this, Start.Decided);
+            _state = new OwnerState.FetchingState(promises, PreviousLease.Ended(this, Start.Owned), inquiry);
         }
     }
+
+    protected override void PostStop() => Start.Stopped.Value ??= (_state as Ownership)?.ToStopped();
 
     private sealed record FillDue : INoSerializationVerificationNeeded
     {

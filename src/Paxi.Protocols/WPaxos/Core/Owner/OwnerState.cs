@@ -1,12 +1,25 @@
-using Akka.Actor;
-
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// A state of an <see cref="OwnerActor"/>, which lists the transitions. The states of the two phases are
-/// <see cref="Preparing"/> and <see cref="Ownership"/>.
+/// A state of an <see cref="OwnerActor"/>. The states of the two phases, <see cref="Preparing"/> and
+/// <see cref="Ownership"/>, have their own files.
+/// <code>
+/// Idle           → ChoosingBallot   a request, a handover or a transaction needs the object
+/// Idle           → BackingOff       the same, after a lost ballot
+/// BackingOff     → ChoosingBallot   the backoff ends
+/// ChoosingBallot → Preparing        the local acceptor has reported the highest ballot; phase 1 begins
+/// ChoosingBallot → Idle             that ballot is another replica's, and the request need not steal
+/// Preparing      → Ownership        a phase-1 quorum has promised, and none has a checkpoint; phase 2 begins
+/// Preparing      → FetchingState    a phase-1 quorum has promised, and a checkpoint covers the first slots
+/// FetchingState  → Ownership        the local learner has executed or fetched those slots; phase 2 begins
+/// either of them → AwaitingLease    instead of Ownership, if the previous owner may still read under a lease
+/// AwaitingLease  → Ownership        that replica has promised too, or its lease has expired; phase 2 begins
+/// Preparing and later states → Idle      a higher ballot is seen, or a timeout ends
+/// Idle, Ownership            → Retired   the router passivates the actor, and nothing is in progress
+/// Retired → Idle, Ownership              the router gives the actor another object
+/// </code>
 /// </summary>
-internal abstract class OwnerState
+internal closed class OwnerState
 {
     /// <summary>This replica does not own the object, and no request waits.</summary>
     public sealed class Idle : OwnerState
@@ -15,7 +28,7 @@ internal abstract class OwnerState
     }
 
     /// <summary>A state before phase 1.</summary>
-    public abstract class Acquiring(bool mustSteal) : OwnerState
+    public closed class Acquiring(bool mustSteal) : OwnerState
     {
         /// <summary>Whether to run phase 1 even if the local acceptor knows another owner.</summary>
         public bool MustSteal { get; set; } = mustSteal;
@@ -28,7 +41,7 @@ internal abstract class OwnerState
     public sealed class ChoosingBallot(bool mustSteal) : Acquiring(mustSteal);
 
     /// <summary>A state between the two phases.</summary>
-    public abstract class Elected(ObjectPhase1 promises, PreviousLease lease) : OwnerState
+    public closed class Elected(ObjectPhase1 promises, PreviousLease lease) : OwnerState
     {
         public ObjectPhase1 Promises => promises;
 
@@ -36,13 +49,24 @@ internal abstract class OwnerState
     }
 
     /// <summary>
-    /// Phase 1 is won. Which of the reported votes may be proposed again depends on whether the last covered slot ties
-    /// the object to a transaction, so the learner must have executed or fetched that slot first.
+    /// Phase 1 is won, and the learner must first execute or fetch the slots that a checkpoint covers. The last of them
+    /// can show who holds a lease, and whether a transaction has locked the object.
     /// </summary>
-    public sealed class FetchingState(ObjectPhase1 promises, PreviousLease lease, TieInquiry inquiry)
+    public sealed class FetchingState(ObjectPhase1 promises, PreviousLease lease, ExecutionInquiry inquiry)
         : Elected(promises, lease)
     {
-        public TieInquiry Inquiry => inquiry;
+        public ExecutionInquiry Inquiry => inquiry;
+    }
+
+    /// <summary>
+    /// Phase 1 is won, but the previous owner may still read under its lease. Not even the reported votes are proposed
+    /// again, because a later owner would conclude from a vote in this ballot that the wait was over.
+    /// </summary>
+    public sealed class AwaitingLease(ObjectPhase1 promises, PreviousLease lease, ExecutionKnown learned)
+        : Elected(promises, lease)
+    {
+        /// <summary>The last slot that the learner has executed.</summary>
+        public ExecutionKnown Learned => learned;
     }
 
     /// <summary>The router is stopping or reusing the actor. Requests that still arrive are returned.</summary>
@@ -50,36 +74,4 @@ internal abstract class OwnerState
     {
         public static readonly Retired Instance = new();
     }
-}
-
-/// <summary>The claim of a transaction on the object. While it lasts, only the transaction proposes.</summary>
-internal sealed class Reservation(long number)
-{
-    public long Number => number;
-
-    /// <summary>Whether the coordinator was told that the object is owned and that no proposal is in flight.</summary>
-    public bool IsConfirmed { get; set; }
-}
-
-/// <summary>The parts of an owner actor that its states use.</summary>
-internal interface IOwnerHost
-{
-    OwnerStart Start { get; }
-
-    ITimerScheduler Timers { get; }
-
-    TimeSpan Now { get; }
-
-    /// <summary>The requests that are not proposed yet, in the order of their arrival.</summary>
-    Queue<(OwnedRequest Request, TimeSpan Since)> Waiting { get; }
-
-    /// <summary>The current reservation. It may begin before phase 1, and ends if the object is lost.</summary>
-    Reservation? Reservation { get; }
-
-    /// <summary>How long a state waits without progress before the actor drops its requests.</summary>
-    TimeSpan Timeout => 3 * Start.Options.ElectionTimeout;
-
-    void TellRouter(object message);
-
-    void TellRole(string role, object message);
 }

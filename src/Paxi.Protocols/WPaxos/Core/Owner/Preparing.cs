@@ -22,12 +22,20 @@ internal sealed class Preparing : OwnerState
     /// <summary>The delay before silent members are asked again. It doubles until there is progress.</summary>
     private TimeSpan _retransmitDelay;
 
-    private Preparing(IOwnerHost host, ObjectPhase1 promises, Ballot previous) =>
-        (_host, Promises, Previous) = (host, promises, previous);
+    private Preparing(IOwnerHost host, ObjectPhase1 promises, Ballot previous)
+    {
+        _host = host;
+        Promises = promises;
+        Previous = previous;
+        Lease = new PreviousLease(host, promises.Ballot);
+    }
+
+    /// <summary>A message that controls when the ballot is sent.</summary>
+    public interface IMessage : INoSerializationVerificationNeeded;
 
     public ObjectPhase1 Promises { get; }
 
-    public PreviousLease Lease => field ??= new PreviousLease(_host, Promises.Ballot);
+    public PreviousLease Lease { get; }
 
     /// <summary>The highest ballot that this replica knew of when it chose its own.</summary>
     public Ballot Previous { get; }
@@ -35,7 +43,7 @@ internal sealed class Preparing : OwnerState
     public bool IsWon => Promises.IsWon(Replica.Quorums.IndexOf(Replica.Self));
 
     /// <summary>Whether there has been no progress for so long that there is probably no quorum.</summary>
-    public bool IsOverdue => _host.Now - Replica.Saturation.TimeoutStart(_progressAt) > _host.Timeout;
+    private bool IsOverdue => _host.Now - Replica.Saturation.TimeoutStart(_progressAt) > _host.Timeout;
 
     private ReplicaContext Replica => _host.Start.Context;
 
@@ -52,12 +60,26 @@ internal sealed class Preparing : OwnerState
         return preparing;
     }
 
-    /// <summary>Asks all voters. The timeouts count from here.</summary>
-    public void Start()
+    public void Receive(IMessage message)
     {
-        (_progressAt, _retransmitDelay) = (_host.Now, _host.Start.Options.RetransmitInterval);
-        SendPrepare(MembersToAsk, isFirst: true);
-        ScheduleRetransmit();
+        switch (message)
+        {
+            case RetransmitDue when IsOverdue:
+                _host.GiveUp();
+                break;
+            case RetransmitDue:
+                Retransmit();
+                break;
+            case Deferred deferred when deferred.Ballot == Promises.Ballot:
+                _host.Timers.Cancel(RetransmitDue.Instance);
+                break;
+            case Resumed resumed when resumed.Ballot == Promises.Ballot:
+                Start();
+                break;
+            default:
+                // The message is about an earlier ballot.
+                break;
+        }
     }
 
     public void OnPromise(Promise promise)
@@ -66,20 +88,36 @@ internal sealed class Preparing : OwnerState
         var outcome = promise.Ballot == Promises.Ballot ? Promises.Add(member, promise) : PromiseOutcome.Ignored;
         if (outcome != PromiseOutcome.Ignored)
         {
-            (_progressAt, _retransmitDelay) = (_host.Now, _host.Start.Options.RetransmitInterval);
+            NoteProgress();
         }
 
         if (outcome == PromiseOutcome.AskNext)
         {
             SendPrepare(VoteSet.Empty.With(member), isFirst: false);
         }
+
+        Lease.OnPromise(promise);
+    }
+
+    /// <summary>Asks all voters. The timeouts count from here.</summary>
+    private void Start()
+    {
+        NoteProgress();
+        SendPrepare(MembersToAsk, isFirst: true);
+        ScheduleRetransmit();
+    }
+
+    private void NoteProgress()
+    {
+        _progressAt = _host.Now;
+        _retransmitDelay = _host.Start.Options.RetransmitInterval;
     }
 
     /// <summary>
     /// Asks the silent members again, but rarely behind a saturated link. Their answers may be large and still in
     /// transit, and each retry causes all of them to be sent again.
     /// </summary>
-    public void Retransmit()
+    private void Retransmit()
     {
         var silent = MembersToAsk.Except(Promises.Complete);
         var queued = VoteSet.Empty;
@@ -119,12 +157,12 @@ internal sealed class Preparing : OwnerState
     }
 
     /// <summary>Router → owner: the ballot was not sent, because the <see cref="Phase1Window"/> is full.</summary>
-    public sealed record Deferred(Ballot Ballot) : INoSerializationVerificationNeeded;
+    public sealed record Deferred(Ballot Ballot) : IMessage;
 
     /// <summary>Router → owner: the deferred ballot may be sent.</summary>
-    public sealed record Resumed(Ballot Ballot) : INoSerializationVerificationNeeded;
+    public sealed record Resumed(Ballot Ballot) : IMessage;
 
-    public sealed record RetransmitDue : INoSerializationVerificationNeeded
+    private sealed record RetransmitDue : IMessage
     {
         public static readonly RetransmitDue Instance = new();
     }

@@ -23,7 +23,6 @@ internal sealed class ObjectPhase1
 
     private readonly QuorumSystem _quorums;
     private readonly SlotRing<Proposal> _votes;
-    private readonly SlotRing<Ballot> _ballots;
     private readonly long[] _nextSlots;
     private long _covered;
     private long? _lastSurvivingSlot;
@@ -39,7 +38,6 @@ internal sealed class ObjectPhase1
         (Decided, _covered) = (decided, decided);
         _quorums = quorums;
         _votes = new SlotRing<Proposal>(decided + 1, MaxWindow);
-        _ballots = new SlotRing<Ballot>(decided + 1, MaxWindow);
         _nextSlots = new long[quorums.Members.Length];
         Array.Fill(_nextSlots, decided + 1);
     }
@@ -76,6 +74,9 @@ internal sealed class ObjectPhase1
     /// <summary>The last slot that has a vote or is decided.</summary>
     public long Last => Math.Max(_lastSurvivingSlot is { } last ? last : _votes.Last, Decided);
 
+    /// <summary>The last slot for which a vote was reported, even if that vote is discarded.</summary>
+    public long LastVoted => _votes.Last;
+
     /// <summary>The members that have reported all their votes.</summary>
     public VoteSet Complete { get; private set; }
 
@@ -100,18 +101,15 @@ internal sealed class ObjectPhase1
             // The window moves too, because this replica may be any number of slots behind.
             (_covered, _coveredBy) = (promise.Truncated, promise.From);
             _votes.DropTo(_covered);
-            _ballots.DropTo(_covered);
         }
 
         foreach (var vote in promise.Votes.Where(vote => vote.Place.Slot > _covered))
         {
-            var place = vote.Place;
             KnownDecided = Math.Max(KnownDecided, vote.Decided);
-            ref var known = ref _votes.Set(place.Slot);
-            ref var ballot = ref _ballots.Set(place.Slot);
-            if (known is null || place.Ballot > ballot)
+            ref var known = ref _votes.Set(vote.Place.Slot);
+            if (known is null || vote.Place.Ballot > known.Place.Ballot)
             {
-                (known, ballot) = (vote, place.Ballot);
+                known = vote;
             }
         }
 
@@ -136,47 +134,12 @@ internal sealed class ObjectPhase1
     /// <summary>The vote with the highest ballot in that slot; null if none was reported.</summary>
     public Proposal? VoteIn(long slot) => _votes.Contains(slot) ? _votes[slot] : null;
 
-    /// <summary>
-    /// Discards the votes that conflict with a transaction, and so must not be proposed again. An owner proposes after
-    /// a hold (a prepare record) or a commit only when it knows that slot to be decided, and records that in
-    /// <see cref="Proposal.Decided"/>. If a later vote records less, its proposer had another value in that slot. The
-    /// proposer with the higher ballot would have adopted the other vote if that had been decided. So the vote with the
-    /// lower ballot is not decided, and never will be.
-    /// </summary>
-    /// <param name="executed">The last slot that the learner has executed.</param>
-    /// <param name="isTied">Whether that slot has a hold or a commit.</param>
-    public void DiscardDeadVotes(long executed, bool isTied)
+    /// <summary>Removes a vote that can never be decided, so that it is not proposed again.</summary>
+    public void Discard(long slot) => _votes[slot] = null;
+
+    /// <summary>Sets <see cref="Last"/> to the last remaining vote, but to no less than the executed slot.</summary>
+    public void EndAtLastVoteAfter(long executed)
     {
-        var lockingSlots = new List<long>();
-        for (var slot = executed + 1; slot <= _votes.Last; slot++)
-        {
-            if (VoteIn(slot) is not { } vote)
-            {
-                continue;
-            }
-
-            // A conflict is possible only in the slots that the vote's proposer still had in flight.
-            var first = lockingSlots.BinarySearch(vote.Decided + 1);
-            var isDead = isTied && vote.Decided < executed;
-            for (var index = first < 0 ? ~first : first; !isDead && index < lockingSlots.Count; index++)
-            {
-                isDead = _ballots[slot] < _ballots[lockingSlots[index]];
-                if (_ballots[slot] > _ballots[lockingSlots[index]])
-                {
-                    _votes[lockingSlots[index]] = null;
-                }
-            }
-
-            if (isDead)
-            {
-                _votes[slot] = null;
-            }
-            else if (vote.Share is { Ties: true })
-            {
-                lockingSlots.Add(slot);
-            }
-        }
-
         _lastSurvivingSlot = Math.Max(_votes.Last, executed);
         while (_lastSurvivingSlot > executed && VoteIn(_lastSurvivingSlot.Value) is null)
         {

@@ -13,7 +13,7 @@ internal sealed record OwnerStart(
     ObjectKey Object, ReplicaContext Context, WPaxosOptions Options, bool HasFixedOwners, Ballot Owned, long Decided)
     : INoSerializationVerificationNeeded
 {
-    /// <summary>The initial value of <see cref="Ownership.HasNewSlot"/>, if the object is owned.</summary>
+    /// <summary>The initial value of <see cref="ObjectSlots.HasNewSlot"/>, if the object is owned.</summary>
     public bool HasNewSlot { get; init; }
 
     /// <summary>The proposals that the previous epoch left open; null if nothing was in progress.</summary>

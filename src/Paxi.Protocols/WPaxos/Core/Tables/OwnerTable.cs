@@ -26,7 +26,7 @@ internal readonly record struct OwnerRow
     /// <summary>The last decided slot, if the object is owned here and has no actor.</summary>
     public long Decided => IsOwned ? _packed >> 2 : 0;
 
-    /// <summary>The saved <see cref="Ownership.HasNewSlot"/>, if the object is owned here and has no actor.</summary>
+    /// <summary>The saved <see cref="ObjectSlots.HasNewSlot"/>, if the object is owned here and has no actor.</summary>
     public bool HasNewSlot => (_packed & 2) != 0;
 
     /// <summary>When this replica learned of the ballot, if another replica owns the object.</summary>

@@ -1,113 +1,136 @@
+using System.Diagnostics;
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Tracks whether a transaction keeps the owner from serving requests. It can do so in three ways.
-/// <para>
-/// A <see cref="Reservation"/> is a lock in memory, held by this replica's coordinator. It is confirmed when all
-/// earlier proposals are decided. The coordinator then proposes its entries one at a time, each with a
+/// The owner's part in transactions (TransactionMessages.cs). It lasts until the owner gives the object up. A
+/// transaction keeps the owner from serving requests in three ways:
+/// <list type="bullet">
+/// <item>
+/// A reservation is a lock in memory, held by this replica's coordinator. It is confirmed when the object is owned and
+/// all earlier proposals are decided. The coordinator then proposes its entries one at a time, each with a
 /// <see cref="Put"/>, and ends the reservation.
-/// </para>
-/// <para>
-/// A tie is a lock in the log: the last slot has a prepare record (a hold) or a commit record. It outlasts a change of
-/// the owner, so the owner asks the learner about it. A tie without a reservation is reported to the router, which
-/// resolves the transaction.
-/// </para>
-/// <para>
-/// A part in doubt is a vote that phase 1 has found for the next slot. It is reported like a tie. The owner's knowledge
-/// changes as follows:
-/// </para>
-/// <code>
-/// Unknown    → TieInquiry      every proposal is decided, so the learner is asked
-/// Unknown    → Free            a proposal of the reserving transaction that does not tie is decided
-/// TieInquiry → Free, TiedTo    the learner has executed the last slot
-/// TiedTo     → TieInquiry      requests have waited too long
-/// TiedTo     → Free, TiedTo    the learner reports another content of the last slot
-/// TiedTo     → Unknown         a reservation ends
-/// any        → InDoubt         the slots before such a part are decided
-/// InDoubt    → Unknown         its slot turns out to be decided
-/// any        → Unknown         the reserving transaction proposes
-/// </code>
+/// </item>
+/// <item>
+/// A part in doubt is a vote that phase 1 has found for the next slot (rule 3). Unless the object is reserved, it is
+/// reported to the router, which resolves the transaction.
+/// </item>
+/// <item>A tie is a lock that a two-phase commit has left in the log. <see cref="OwnerTie"/> tracks it.</item>
+/// </list>
 /// </summary>
-/// <remarks>This is a mutable struct, so that activating an object does not allocate it. Do not copy it.</remarks>
-internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState initial)
+internal sealed class OwnerTransactions(IReservableOwner owner)
 {
-    private TieState _tie = initial;
+    private readonly OwnerTie _tie = new(owner);
+
+    /// <summary>It may begin before phase 1.</summary>
+    private Reservation? _reservation;
+
+    /// <summary>The part in doubt. While there is one, the tie stays unknown.</summary>
+    private Proposal? _doubt;
 
     /// <summary>A transaction's undecided proposal. It is the only open one, and can outlast its reservation.</summary>
     private (long Slot, Put Record)? _undecided;
 
-    public readonly bool MayBeTied => _tie is not TieState.Free;
+    /// <summary>The cleanup that waits for a slot.</summary>
+    private CleanUp? _cleanup;
 
-    public readonly bool BlocksRequests => MayBeTied || host.Reservation is not null;
+    /// <summary>Whether the log has, or may have, a tie or a part in doubt.</summary>
+    public bool MayBeUnfinished => !_tie.IsFree;
 
-    /// <summary>Whether the coordinator has been told the next slot, and so is the only one to fill it.</summary>
-    public readonly bool IsReserved => host.Reservation is { IsConfirmed: true };
+    public bool BlocksRequests => MayBeUnfinished || IsReserved;
 
-    public readonly bool IsInJointRound => _undecided is { Record.IsJoint: true };
+    public ExecutionInquiry? Inquiry => _tie.Inquiry;
 
-    public readonly TieInquiry? Inquiry => _tie as TieInquiry;
+    private bool IsReserved => _reservation is not null;
 
-    /// <summary>The record that ties the object, unless this replica's coordinator has reserved the object.</summary>
-    private readonly Share? UnreservedTie => host.Reservation is null ? (_tie as TieState.TiedTo)?.Share : null;
+    private ObjectKey Key => owner.Start.Object;
 
-    /// <summary>Once all proposals are decided, asks the learner for the tie, or confirms a reservation.</summary>
-    public void Advance()
+    public void Receive(ITransactionMessage message)
     {
-        InquireIfUnknown();
-        var isTieKnown = _tie is TieState.Free or TieState.TiedTo or TieState.InDoubt;
-        if (host.Reservation is { IsConfirmed: false } reservation && isTieKnown && slots.Open == 0)
+        switch (message)
         {
-            reservation.IsConfirmed = true;
-            host.TellRouter(new Reserved(host.Start.Object, reservation.Number, slots.Ballot, slots.Decided,
-                (_tie as TieState.TiedTo)?.Share, (_tie as TieState.InDoubt)?.Vote));
+            case Reserve reserve:
+                OnReserve(reserve);
+                break;
+            case Put put:
+                OnPut(put);
+                break;
+            case Unreserve unreserve:
+                OnUnreserve(unreserve);
+                break;
+            case RecheckDoubt recheck:
+                ReportDoubt(recheck.Failures);
+                break;
+            case CleanUp cleanup:
+                OnCleanUp(cleanup);
+                break;
+            default:
+                throw new UnreachableException($"an owner does not receive {message.GetType().Name}");
         }
     }
 
-    /// <summary>Blocks the object for the part that is the highest vote in its next slot.</summary>
-    public void Doubt(Proposal vote)
-    {
-        if (slots.Open == 0 && _tie is not TieState.InDoubt)
-        {
-            _tie = new TieState.InDoubt(vote);
+    // Reservations.
 
-            // The announcement of the part's proposer is often on its way.
-            host.TellRole(WPaxosRoles.Learner, new ExecutionQuery(host.Start.Object, vote.Place.Slot));
-            ReportDoubt(failures: 0);
+    private void OnReserve(Reserve reserve)
+    {
+        _reservation = new Reservation(reserve.Number, IsConfirmed: false);
+        if (reserve.IsFirst)
+        {
+            owner.Steal();
+        }
+        else
+        {
+            // The transaction has already reserved other objects, and would lose them during a backoff.
+            owner.StealWithoutBackOff();
         }
 
-        Advance();
+        owner.Fill();
     }
 
-    public void EndDoubt()
+    /// <summary>Phase 2 calls this before each new proposal. It also confirms a reservation when that is due.</summary>
+    /// <returns>Whether anything but a <see cref="Put"/> may be proposed.</returns>
+    public bool AdmitRequests(ObjectSlots slots)
     {
-        if (_tie is TieState.InDoubt { Vote.Share.Id: var id })
-        {
-            _tie = TieState.Unknown.Instance;
-            host.TellRouter(new DoubtEnded(id));
-        }
-    }
-
-    /// <summary>Asks the router to resolve a part in doubt, unless a reservation will report it.</summary>
-    public readonly void ReportDoubt(int failures)
-    {
-        if (host.Reservation is null && _tie is TieState.InDoubt { Vote.Share: { } part })
-        {
-            host.TellRouter(new Blocked(host.Start.Object, part, failures));
-        }
-    }
-
-    /// <summary>Assigns the next slot to the record, if its transaction has the confirmed reservation.</summary>
-    public bool TryAssignSlot(Put record)
-    {
-        if (host.Reservation is not { IsConfirmed: true } reservation || reservation.Number != record.Number
-            || slots.Open > 0)
+        if (!slots.MayProposeAfter(slots.Decided))
         {
             return false;
         }
 
-        _undecided = (slots.Last + 1, record);
-        _tie = TieState.Unknown.Instance;
-        return true;
+        InquireAboutTie(slots);
+        ConfirmReservation(slots);
+        return !BlocksRequests;
+    }
+
+    private void ConfirmReservation(ObjectSlots slots)
+    {
+        var isLogKnown = slots.Open == 0 && (_tie.IsKnown || _doubt is not null);
+        if (isLogKnown && _reservation is { IsConfirmed: false, Number: var number })
+        {
+            _reservation = new Reservation(number, IsConfirmed: true);
+            owner.TellRouter(new Reserved(Key, number, slots.Ballot, slots.Decided, _tie.Record, _doubt));
+        }
+    }
+
+    private void OnPut(Put put)
+    {
+        if (_reservation != new Reservation(put.Number, IsConfirmed: true) || owner.Slots is not { Open: 0 } slots)
+        {
+            return;
+        }
+
+        _undecided = (slots.Last + 1, put);
+        _doubt = null;
+        _tie.Forget();
+
+        // A part drops receipts itself, and a cleanup after it would delay the next group.
+        _cleanup = null;
+
+        // A part must stay the same when a later epoch proposes it again.
+        var stamp = put.Share is { Kind: ShareKind.Part } ? null : slots.Stamp;
+        var isOutcome = put.Share is { Kind: ShareKind.Refusal };
+        slots.Propose(slots.Next(put.Batch, put.Share, stamp), needsReply: isOutcome, put.IsJoint);
     }
 
     /// <summary>
@@ -116,70 +139,183 @@ internal struct TransactionLock(IOwnerHost host, ObjectSlots slots, TieState ini
     /// </summary>
     public void OnDecided(long decided)
     {
-        if (_undecided is var (slot, record) && slot == decided)
+        if (_undecided is var (slot, put) && slot == decided)
         {
             _undecided = null;
-            _tie = record.Share is { Ties: true } ? _tie : TieState.Free.Instance;
-            host.TellRouter(new PutDone(host.Start.Object, record.Number));
+            _tie.Clear();
+            owner.TellRouter(new PutDone(Key, put.Number));
         }
     }
 
-    /// <summary>Forgets a remaining tie, so that the learner is asked again and the tie is reported.</summary>
-    public void OnUnreserved() => _tie = _tie is TieState.TiedTo ? TieState.Unknown.Instance : _tie;
-
-    /// <summary>Asks the router to resolve the transaction to which the object is tied, if there is one.</summary>
-    public void ReportTie()
+    private void OnUnreserve(Unreserve unreserve)
     {
-        if (_tie is TieState.TiedTo tied)
+        if (_reservation?.Number != unreserve.Number)
         {
-            host.TellRouter(new Blocked(host.Start.Object, tied.Share));
+            return;
         }
 
-        ReportDoubt(failures: 0);
-        InquireIfUnknown();
-    }
-
-    /// <summary>Asks the learner again. The transaction may be unresolved, or resolved without this replica.</summary>
-    public void RecheckTie()
-    {
-        if (UnreservedTie is not null)
+        _reservation = null;
+        if (owner.Slots is null)
         {
-            _tie = TieInquiry.Begin(host, slots.Decided);
+            return;
+        }
+
+        if (unreserve.IsStale)
+        {
+            owner.Lose();
+        }
+        else if (_undecided is { Record.IsJoint: true })
+        {
+            // The round has failed, and this ballot can neither decide the part alone nor replace it (rule 2).
+            owner.Resign();
+        }
+        else
+        {
+            _tie.OnUnreserved();
+            owner.Fill();
+            ReportDoubt(failures: 0);
         }
     }
 
-    /// <summary>Whether another replica resolved the transaction, in a ballot that this one has not seen.</summary>
-    public readonly bool IsOvertaken(ExecutionKnown known) =>
-        UnreservedTie is not null && known.Executed > slots.Decided;
+    // What earlier owners have left unfinished.
 
-    /// <summary>Applies the learner's report if it is about the last decided slot and has new information.</summary>
-    public bool TryUpdateTie(ExecutionKnown known)
+    /// <summary>Call this between the phases. It removes the votes that conflict with a two-phase commit.</summary>
+    /// <param name="covered">The last slot that is not proposed again.</param>
+    /// <param name="learned">The learner's last executed slot, which is at least that slot.</param>
+    public void FindUnfinished(ObjectPhase1 promises, long covered, ExecutionKnown learned)
     {
-        var isUpdate = _tie is TieInquiry || (UnreservedTie is { } record && known.Tie?.Id != record.Id);
-        if (!isUpdate || known.Executed != slots.Decided)
+        DeadVotes.Discard(promises, learned.Executed, isTied: learned.Tie is not null);
+        _tie.Find(promises, covered, learned, IsReserved);
+    }
+
+    /// <summary>Phase 2 calls this before it proposes a slot of phase 1 again. It finds the parts in doubt.</summary>
+    /// <param name="vote">The highest vote in the next slot, if there is one.</param>
+    /// <param name="knownDecided">The last slot that any replica has reported as decided.</param>
+    /// <returns>Whether the slot may be proposed now.</returns>
+    public bool AdmitVote(ObjectSlots slots, Proposal? vote, long knownDecided)
+    {
+        if (!slots.MayProposeAfter(Math.Max(slots.Decided, vote?.Decided ?? 0)))
         {
             return false;
         }
 
-        Inquiry?.End();
-        SetTie(known.Tie);
+        // A reservation has reported the doubt, so the coordinator resolves it even if the slot is now known.
+        var isReported = _reservation is { IsConfirmed: true };
+        if (vote is { Share.Kind: ShareKind.Part } && (vote.Place.Slot > knownDecided || isReported))
+        {
+            BeginDoubt(slots, vote);
+            ConfirmReservation(slots);
+            return false;
+        }
+
+        if (_doubt is { Share: { } part })
+        {
+            _doubt = null;
+            owner.TellRouter(new DoubtEnded(part.Id));
+        }
+
         return true;
     }
 
-    private void InquireIfUnknown()
+    /// <summary>The doubt begins only when all earlier slots are decided.</summary>
+    private void BeginDoubt(ObjectSlots slots, Proposal vote)
     {
-        if (_tie is TieState.Unknown && slots.Open == 0)
+        if (slots.Open > 0 || _doubt is not null)
         {
-            _tie = TieInquiry.Begin(host, slots.Decided);
+            return;
+        }
+
+        _doubt = vote;
+        _tie.Forget();
+
+        // The announcement of the part's proposer is often on its way.
+        owner.TellRole(WPaxosRoles.Learner, new ExecutionQuery(Key, vote.Place.Slot));
+        ReportDoubt(failures: 0);
+    }
+
+    /// <summary>Asks the router to resolve a part in doubt, unless a reservation will report it.</summary>
+    private void ReportDoubt(int failures)
+    {
+        if (!IsReserved && _doubt is { Share: { } part })
+        {
+            owner.TellRouter(new Blocked(Key, part, failures));
         }
     }
 
-    public void SetTie(Share? share)
+    /// <summary>Asks the router to resolve the transaction that blocks the object, if there is one.</summary>
+    public void ReportUnfinished()
     {
-        _tie = share is null ? TieState.Free.Instance : new TieState.TiedTo(share);
-        if (share is not null && host.Reservation is null)
+        if (!IsReserved && owner.Slots is { } slots)
         {
-            host.TellRouter(new Blocked(host.Start.Object, share));
+            _tie.Report();
+            ReportDoubt(failures: 0);
+            InquireAboutTie(slots);
         }
     }
+
+    /// <summary>A tie may be the reason: it is unresolved, or was resolved without this replica.</summary>
+    public void OnRequestsOverdue()
+    {
+        if (!IsReserved && owner.Slots is { } slots)
+        {
+            _tie.Recheck(slots);
+        }
+    }
+
+    public void OnExecutionKnown(ExecutionKnown known)
+    {
+        if (owner.Slots is not { } slots)
+        {
+            return;
+        }
+
+        if (!IsReserved && _tie.IsOvertaken(slots, known))
+        {
+            owner.Lose();
+        }
+        else if (_tie.TryUpdate(slots, known, IsReserved))
+        {
+            owner.Fill();
+        }
+    }
+
+    private void InquireAboutTie(ObjectSlots slots)
+    {
+        if (_doubt is null)
+        {
+            _tie.InquireIfUnknown(slots);
+        }
+    }
+
+    // Dropping receipts (rule 7).
+
+    private void OnCleanUp(CleanUp cleanup)
+    {
+        if (cleanup.Object == Key && owner.Slots is not null)
+        {
+            _cleanup = cleanup;
+            owner.Fill();
+        }
+    }
+
+    public bool TryProposeCleanup(ObjectSlots slots)
+    {
+        if (_cleanup is null)
+        {
+            return false;
+        }
+
+        var share = new Share(ShareKind.Cleanup, Id: default, [new Place(Key, default, 0)], Batch.NoOp, [])
+        {
+            Drops = _cleanup.Drops,
+        };
+        slots.Propose(slots.Next(Batch.NoOp, share, stamp: null));
+        _cleanup = null;
+        return true;
+    }
+
+    /// <param name="IsConfirmed">
+    /// Whether the coordinator was told the next slot, and so is the only one to fill it.
+    /// </param>
+    private readonly record struct Reservation(long Number, bool IsConfirmed);
 }

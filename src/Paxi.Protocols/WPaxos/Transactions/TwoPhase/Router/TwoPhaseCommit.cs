@@ -28,8 +28,7 @@
 // No command may follow a Hold or a Commit before T is settled. But phase 1 merges the votes of several owners, and may
 // find one owner's Hold before another's write. To detect that, an owner proposes after a Hold or a Commit only when it
 // knows that slot to be decided. A later vote that states less must therefore come from an owner that had another value
-// in that slot. The new owner discards the one of these two votes that has the lower ballot
-// (ObjectPhase1.DiscardDeadVotes).
+// in that slot. The new owner discards the one of these two votes that has the lower ballot (DeadVotes.cs).
 
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;

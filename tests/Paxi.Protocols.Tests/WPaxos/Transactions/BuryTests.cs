@@ -29,7 +29,7 @@ public sealed class BuryTests
                 random.Next(3) == 0 ? s_commit : null, Math.Max(0, slot - random.Next(1, 5)))).ToList();
             var phase1 = new ObjectPhase1(new Ballot(9, s_self), Executed, QuorumSystem.Majority([s_self]));
             phase1.Add(0, new Promise(s_self, s_key, phase1.Ballot, Executed + 1, IsLast: true, 0, 0, votes));
-            phase1.DiscardDeadVotes(Executed, isTied);
+            DeadVotes.Discard(phase1, Executed, isTied);
 
             var left = votes.FindAll(vote => !isTied || vote.Decided >= Executed);
             foreach (var begun in votes.Where(vote => vote.Share is not null && left.Contains(vote)))
