@@ -27,7 +27,7 @@ namespace Paxi.Actors.Administration;
 /// <param name="Epoch">The epoch in which the replica's roles run; null until they have started.</param>
 internal sealed record StatusReport(string Algorithm, ReplicaStatus Replica, MemberState[] Members, Epoch? Epoch)
 {
-    /// <summary>Null only if the replica is older than release da70e9b6, and so unsupported.</summary>
+    /// <summary>The version of the replica's program; null if it reports none.</summary>
     public string? Release { get; init; }
 }
 

@@ -14,7 +14,9 @@ internal static class KeyListing
     /// <summary>Limits the process to one page of keys in memory at a time.</summary>
     public static readonly SemaphoreSlim Turn = new(1);
 
-    /// <summary>The epoch number and cluster ID. Only release da70e9b6 reads them.</summary>
+    /// <summary>
+    /// The epoch number and cluster ID. The <c>paxi</c> command of 1f541300 refuses a page of keys without them.
+    /// </summary>
     public static string EpochOf(Epoch epoch) => $"{epoch.Number} {epoch.Identity}".TrimEnd();
 
     /// <summary>

@@ -64,7 +64,7 @@ internal readonly record struct StateHash(HashPoint Point, ulong Hash);
 /// <param name="Start">
 /// Identifies this start of the sender, and invalidates the hashes sent under another value. Its upper half is
 /// <see cref="ReportsMark"/> if the sender answers a <see cref="RefusalQuery"/>, because release
-/// da70e9b6 reads it there.
+/// 1f541300 reads it there.
 /// </param>
 /// <param name="Version">The version of the sender's state machine.</param>
 /// <param name="InUse">As <see cref="MachineMonitor.InUse"/>.</param>

@@ -357,12 +357,12 @@ internal sealed class StoreAdmission(
         {
             return StoreRefusals.Body(StoreFault.NoOrder,
                 $"{protocol.Name} has no total order, which this command needs; it offers revisions and "
-                + $"conditions on single keys, {LockExpiry.Offer}, and a lease for each key (GrantLeaseAsync, "
+                + "conditions on single keys, locks that expire, and a lease for each key (GrantLeaseAsync, "
                 + "paxi put --ttl, paxi lease renew --key); docs/concepts/per-object-store.md lists what differs");
         }
 
         var offer = hasTransactions
-            ? $"get, set, delete, compare-and-set, {LockExpiry.Offer}, and transactions with conditions on single keys"
+            ? "get, set, delete, compare-and-set, locks that expire, and transactions with conditions on single keys"
             : "get, set and delete";
         return StoreRefusals.Body(StoreFault.NoOrder,
             $"{protocol.Name} has no total order, which revisions, ranges, leases and watches need; it offers {offer}; "

@@ -54,9 +54,6 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
         }
 
         yield return (StatusKeys.Mismatched, MismatchedVoters(now));
-
-        // The paxi command of release da70e9b6 reads this list from a replica without a vote.
-        yield return (StatusKeys.Active, local.Guard?.Active(now) ?? []);
         yield return (StatusKeys.Unavailable, unavailable);
     }
 }

@@ -102,8 +102,7 @@ internal sealed class PeerContacts(
         }
 
         var hears = hasRoles && Hears(to, now) ? StampFlags.Hears : StampFlags.None;
-        var flags = stamp.Flags | StampFlags.ReportsContact | hears;
-        return stamp with { Flags = flags, OwnsNoKeys = published.OwnsNoKeys };
+        return stamp with { Flags = stamp.Flags | hears, OwnsNoKeys = published.OwnsNoKeys };
     }
 
     /// <summary>Records an accepted envelope of this replica's epoch.</summary>

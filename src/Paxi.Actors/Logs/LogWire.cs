@@ -52,7 +52,7 @@ internal static class LogWire
     private static SyncAnswer ReadSyncAnswer(ref WireReader reader, ReplicaId from) =>
         new(from, reader.VarInt(), reader.VarInt(), reader.Ballot());
 
-    // Chunks and HasMore come last, and are omitted if they have their defaults, as in release da70e9b6.
+    // Chunks and HasMore come last, and are omitted if they have their defaults, as 1f541300 writes them.
 
     private static void WriteCatchUp(CatchUp message, WireWriter writer)
     {

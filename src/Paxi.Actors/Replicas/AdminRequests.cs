@@ -46,7 +46,6 @@ internal sealed class AdminRequests(
             case PlacementRequest:
                 actor.Sender.Tell(new PlacementAnswer(epoch)
                 {
-                    RaisesExistingKeys = true,
                     StoresFloors = protocol.Promises.ErasesKeys,
                     HasPlacementRules = protocol.Promises.PlacementRules,
                 });

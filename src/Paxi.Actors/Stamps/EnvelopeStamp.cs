@@ -29,10 +29,7 @@ internal enum StampFlags : byte
     /// </summary>
     CannotStore = 32,
 
-    /// <summary>
-    /// Always set, because release da70e9b6 reads <see cref="Hears"/> only together with this flag.
-    /// </summary>
-    ReportsContact = 64,
+    // The bit 64 is reserved, because release 1f541300 always sets it.
 
     /// <summary>The sender has accepted an envelope of the receiver recently (PeerContacts.cs).</summary>
     Hears = 128,

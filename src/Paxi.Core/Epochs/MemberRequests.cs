@@ -14,7 +14,7 @@ public sealed record ChangeEnded(EpochView Epoch, string? Error) : IControlMessa
 {
     /// <summary>
     /// Encodes an unknown outcome at the end of <see cref="Error"/>. It is part of the wire format, because
-    /// da70e9b6 cannot read this message with another field.
+    /// 1f541300 cannot read this message with another field.
     /// </summary>
     private const string UnknownMarker = "; the change may still complete";
 

@@ -8,7 +8,6 @@ internal static class StatusKeys
 {
     // The links.
     public const string Hears = "hears";
-    public const string Active = "active";
     public const string Unavailable = "unavailable";
     public const string Awaited = "awaited";
     public const string WithoutKeys = "without-keys";

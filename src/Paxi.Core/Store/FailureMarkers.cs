@@ -22,12 +22,6 @@ internal static class FailureMarkers
     /// <summary>Occurs in the refusal of a scan for which the replica has no capacity.</summary>
     public const string Overloaded = "overloaded";
 
-    /// <summary>
-    /// Occurs in the list of what a protocol without a total order offers. Release da70e9b6 looks for
-    /// it.
-    /// </summary>
-    public const string ExpiringLocks = "locks that expire";
-
     /// <summary>The kind of an invalid or refused result that is not a <see cref="StoreRefusal"/>.</summary>
     public static FailureKind KindOf(Command? command, CommandStatus status, string reason) => (status, command) switch
     {

@@ -54,7 +54,7 @@ internal static partial class StoreRefusals
     {
         if (IsUnknown(reason))
         {
-            line = reason == Unknown(StoreCode.Additions).Message ? NoAdditionsYet : NotBegun;
+            line = NotBegun;
             return new StoreRefusal(StoreFault.NotBegun, 0);
         }
 

@@ -7,7 +7,7 @@ namespace Paxi.Actors.Store;
 /// <summary>
 /// Turns a local <see cref="ReadChanges"/> into a long poll: the replica holds the read until one of its keys changes.
 /// The request is encoded as the read's first range, which ends before it starts and so contains no key. Release
-/// da70e9b6 sends and reads this form:
+/// 1f541300 sends and reads this form:
 /// <code>
 /// start := 0xFF, "hold", channel u32
 /// end   := 0x01

@@ -14,7 +14,7 @@ namespace Paxi.Node.Backups;
 internal sealed class JournalEndpoint(
     ActorSystem system, IActorRef replica, IJournalStore journal, JournalIdentity identity)
 {
-    public const string Target = $"/{KeysEndpoint.Path}?from=journal&{KeysEndpoint.Extended}=1";
+    public const string Target = $"/{KeysEndpoint.Path}?from=journal";
 
     /// <summary>The journal's format, its protocol and its settings, separated by spaces.</summary>
     public const string IdentityHeader = "Paxi-Journal";

@@ -23,16 +23,8 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
     public const string Path = "_paxi/keys";
     public const string ReplicaHeader = "Paxi-Replica";
 
-    /// <summary>See <see cref="KeyListing.EpochOf"/>. Release da70e9b6 requires it.</summary>
-    public const string EpochHeader = "Paxi-Epoch";
-
     /// <summary>See <see cref="KeyListing.QuorumsOf"/>.</summary>
     public const string QuorumsHeader = "Paxi-Quorums";
-
-    /// <summary>
-    /// A query parameter without which a server of release da70e9b6 sends no data of feature level 4.
-    /// </summary>
-    public const string Extended = "extended";
 
     public static readonly TimeSpan RequestTimeout = KeyListing.Timeout;
 
@@ -151,7 +143,6 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         if (query is { Refusal: null, Epoch: { } epoch })
         {
             context.Response.Headers[ReplicaHeader] = access.Self.ToString();
-            context.Response.Headers[EpochHeader] = KeyListing.EpochOf(epoch);
             context.Response.Headers[QuorumsHeader] = KeyListing.QuorumsOf(epoch);
             return query;
         }

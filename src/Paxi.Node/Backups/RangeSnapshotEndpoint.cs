@@ -32,7 +32,7 @@ internal sealed class RangeSnapshotEndpoint(RangeSnapshotSource source, Func<ulo
     public static string Target(KeyRange range, long minRevision, string? cluster) =>
         $"/{KeysEndpoint.Path}?from=state&start={Convert.ToHexString(range.Start.Span)}"
         + $"&end={Convert.ToHexString(range.End.Span)}&revision={Answers.Number(minRevision)}"
-        + $"&{KeysEndpoint.Extended}=1" + (cluster is null ? "" : $"&cluster={cluster}");
+        + (cluster is null ? "" : $"&cluster={cluster}");
 
     /// <exception cref="IOException">The record does not have this endpoint's format.</exception>
     public static RangeSnapshotEntry EntryOf(JournalWrite record) => record.Key.Length <= sizeof(long)

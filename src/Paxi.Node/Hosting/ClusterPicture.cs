@@ -17,7 +17,7 @@ internal sealed record ClusterPicture(string Self, string[] Heard, long Uptime)
             ? new ClusterPicture(self, heard.Split(' ', StringSplitOptions.RemoveEmptyEntries), uptime)
             : null;
 
-    /// <summary>The third line is empty, because release da70e9b6 reads exactly four lines.</summary>
+    /// <summary>The third line is empty, because release 1f541300 reads exactly four lines.</summary>
     public string ToText() => $"{Self}\n{string.Join(' ', Heard)}\n\n{UptimePrefix}{Uptime}";
 
     /// <summary>

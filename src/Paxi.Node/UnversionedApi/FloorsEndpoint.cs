@@ -20,9 +20,6 @@ namespace Paxi.Node.UnversionedApi;
 internal sealed record FloorsStatus(
     long Epoch, long Revision, long Fence, long Configured, bool CanRaise, PlacementDocument? Placement)
 {
-    /// <summary>Always true. The command of da70e9b6 refuses <c>bump-revision</c> without it.</summary>
-    public bool RaisesExistingKeys { get; init; }
-
     /// <summary>The voters of the epoch, including the old ones of a joint epoch.</summary>
     public IReadOnlyList<string> Voters { get; init; } = [];
 
@@ -39,7 +36,6 @@ internal sealed record FloorsStatus(
             settings.GetLong(StoreBodies.RevisionFloorSetting),
             RaiseFloors.IsPossibleIn(epoch) && epoch.Voters.Contains(self), placement)
         {
-            RaisesExistingKeys = answer.RaisesExistingKeys,
             Voters = [.. epoch.Voters.Union(epoch.Before).Select(static voter => voter.ToString())],
         };
     }

@@ -90,7 +90,7 @@ internal sealed record NodeStatus(
     OwnershipStatus? Ownership,
     IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> Roles)
 {
-    /// <summary>Null only if the replica is older than da70e9b6, which is not supported.</summary>
+    /// <summary>The version of the replica's program; null if it reports none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Release { get; init; }
 

@@ -38,7 +38,7 @@ internal sealed record Grouped(byte Group, IWireMessage Message) : IWireMessage
     public int SizeHint => 2 + Message.SizeHint;
 }
 
-/// <summary>A <see cref="HandoverNote"/> with its own tag, as release da70e9b6 expects.</summary>
+/// <summary>A <see cref="HandoverNote"/> with its own tag, as release 1f541300 expects.</summary>
 internal sealed record GroupedHandover(Grouped Grouped) : IWireMessage
 {
     public int SizeHint => Grouped.SizeHint;

@@ -79,16 +79,6 @@ internal static class SettingsCheck
         foreach (var (key, value) in written.Items)
         {
             var path = prefix + key;
-            if (RemovedSettings.Contains(path))
-            {
-                if (RemovedSettings.Refusal(path, SettingKind.TextOf(path, value)) is { } refusal)
-                {
-                    return new SettingFault(key, refusal);
-                }
-
-                continue;
-            }
-
             if (!reference.Items.TryGetValue(key, out var standard))
             {
                 return Unknown($"paxi.{prefix}", key, reference.Items.Keys, FindNested(reference, key));

@@ -176,7 +176,7 @@ internal sealed partial record ClusterInfo(
 
             json.WriteEndArray();
             json.WriteStartObject("settings");
-            foreach (var (key, value) in Settings.SetItems(RemovedSettings.ForPeers))
+            foreach (var (key, value) in Settings)
             {
                 json.WriteString(key, value);
             }
@@ -184,10 +184,6 @@ internal sealed partial record ClusterInfo(
             json.WriteEndObject();
             json.WriteStartObject("sources");
             WriteKeys(json, "own", [.. Settings.Keys.Except(InheritedKeys)]);
-
-            // Release da70e9b6 requires these two lists.
-            WriteKeys(json, "deleted", []);
-            WriteKeys(json, "untraced", []);
             json.WriteEndObject();
             json.WriteEndObject();
         }
@@ -212,7 +208,7 @@ internal sealed partial record ClusterInfo(
                     : new Epoch(number, Ids(root.GetProperty("voters")), Ids(root.GetProperty("before"))),
                 [.. root.GetProperty("replicas").EnumerateArray().Select(Replica)],
                 root.GetProperty("settings").EnumerateObject()
-                    .Where(static pair => !RemovedSettings.Contains(pair.Name))
+                    .Where(static pair => !IsRemovedSetting(pair.Name))
                     .ToImmutableSortedDictionary(
                         static pair => pair.Name, static pair => Text(pair.Value), StringComparer.Ordinal))
             {
@@ -258,6 +254,12 @@ internal sealed partial record ClusterInfo(
 
         json.WriteEndArray();
     }
+
+    /// <summary>
+    /// A saved description may have these settings, and release 1f541300 sends <c>reserve-v1</c> to every peer. They
+    /// are ignored, because an operator can edit neither.
+    /// </summary>
+    private static bool IsRemovedSetting(string key) => key is "bootstrap" or "reserve-v1";
 
     /// <summary>Without the field <c>sources</c>, any setting may be inherited.</summary>
     private static IEnumerable<string> OwnKeys(JsonElement root) =>

@@ -91,7 +91,7 @@ internal sealed class HyperionCodec
 
     /// <summary>
     /// Checks a message and replaces the type names in it. Hyperion names the assembly of a list's element type. On the
-    /// wire that is always Paxi.Actors, which release da70e9b6 expects, and which a client may lack.
+    /// wire that is always Paxi.Actors, which release 1f541300 expects, and which a client may lack.
     /// </summary>
     private ReadOnlyMemory<byte> WithNames(ReadOnlyMemory<byte> message, Dictionary<Type, string> names)
     {

@@ -62,7 +62,7 @@ public sealed class PeerReleaseTests
     }
 
     internal static EnvelopeStamp Stamp(ulong run, int? release = null) =>
-        new(0, StampFlags.ReportsContact, new(1, 1, [new(run, 0)], 0), null, []) { Release = release };
+        new(0, StampFlags.None, new(1, 1, [new(run, 0)], 0), null, []) { Release = release };
 
     private int CountRefusals(int envelopes, TimeSpan now) =>
         Enumerable.Range(0, envelopes).Count(_ => _peer.OnUnnamedEnvelope(now));

@@ -97,18 +97,6 @@ public sealed class AdditionTests
         });
     }
 
-    [Theory]
-    [InlineData(1, Outcome.Failed)]
-    [InlineData(2, Outcome.Unknown)]
-    public void A_refusal_by_the_previous_release_applies_only_to_its_attempt(int attempts, Outcome outcome)
-    {
-        var command = PendingCommand.Of(new Add("k", 1), new TaskCompletionSource<Reply>());
-        command.SentAttempts = attempts;
-        var refusal = System.Text.Encoding.UTF8.GetBytes(StoreRefusals.Unknown(StoreCode.Additions).Message);
-
-        Assert.Equal(outcome, Replies.Of(command, CommandStatus.Invalid, refusal, from: null!).Outcome);
-    }
-
     [Fact]
     public void A_nested_addition_is_found()
     {

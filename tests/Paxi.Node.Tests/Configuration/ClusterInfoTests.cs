@@ -45,7 +45,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     }
 
     [Fact]
-    public void The_sources_of_a_saved_description_are_written_with_all_lists_that_the_previous_release_needs()
+    public void A_saved_description_keeps_its_own_keys_and_loses_the_fields_that_no_longer_exist()
     {
         const string Sample = """
             {"paxi":1,"from":"2.1","founder":"1.1","deployment":"0000000000000007","epoch":1,"voters":["2.1"],
@@ -55,7 +55,8 @@ public sealed class ClusterInfoTests : ConfigurationFiles
             """;
 
         var expected = JsonNode.Parse(Sample)!;
-        expected["sources"] = JsonNode.Parse("""{"own":["algorithm"],"deleted":[],"untraced":[]}""");
+        expected["sources"] = JsonNode.Parse("""{"own":["algorithm"]}""");
+        expected["settings"]!.AsObject().Remove("reserve-v1");
 
         var saved = ClusterInfo.Parse(Sample)!;
 

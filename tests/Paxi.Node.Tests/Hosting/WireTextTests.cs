@@ -23,7 +23,6 @@ public sealed class WireTextTests
     [InlineData("the state machine has reached its MaxStateBytes", FailureMarkers.MachineFull)]
     [InlineData("the scan timed out: it needs a phase-1 quorum", FailureMarkers.ScanWithoutQuorum)]
     [InlineData("overloaded", FailureMarkers.Overloaded)]
-    [InlineData("locks that expire", FailureMarkers.ExpiringLocks)]
     [InlineData("overloaded, retry", SiblingsCodec.NoRoom)]
     [InlineData("the store was reset", StoreRefusals.Reset)]
     [InlineData("a result has at most", StoreRefusals.LargeResult)]
@@ -36,7 +35,7 @@ public sealed class WireTextTests
     public void The_status_keeps_its_released_keys()
     {
         const string released =
-            "hears active unavailable awaited behind mismatched difference duplicates diverged epoch deployment "
+            "hears unavailable awaited behind mismatched difference duplicates diverged epoch deployment "
             + "joint voters take_part level synced heard leader ballot taken refused keys store_bytes revision "
             + "watch_reads watch_revision quota quota_used quota_default quota_configured quota_set quota_version "
             + "quota_full writes_refused_by sync_age_ms differs astray executed catch_up wanted objects "

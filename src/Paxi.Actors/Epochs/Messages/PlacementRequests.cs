@@ -17,9 +17,6 @@ internal sealed record PlacementRequest : INoSerializationVerificationNeeded
 /// <summary>A complete epoch. Unlike an <see cref="EpochView"/>, it includes the placement.</summary>
 internal sealed record PlacementAnswer(Epoch Epoch) : INoSerializationVerificationNeeded
 {
-    /// <summary>Whether the revision floor covers existing keys. Release da70e9b6 reads it.</summary>
-    public bool RaisesExistingKeys { get; init; }
-
     /// <summary>Whether the protocol stores floors. A caller that has not loaded it cannot tell otherwise.</summary>
     public bool StoresFloors { get; init; }
 

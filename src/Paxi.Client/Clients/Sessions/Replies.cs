@@ -55,10 +55,7 @@ internal static class Replies
     {
         var refused = Refused(command.Command, reason);
         var kind = refused?.FailureKind ?? FailureMarkers.KindOf(command.Command, status, reason);
-
-        // A gateway of the previous release takes an addition for invalid, while another gateway may have accepted it.
-        var isForOneGateway = status == CommandStatus.Invalid && refused?.Error == StoreRefusals.NoAdditionsYet;
-        return (isForOneGateway ? CommandStatus.Refused : status) switch
+        return status switch
         {
             CommandStatus.Invalid when command.IsRead || !command.AttemptsDiffer => refused ?? Failed(
                 command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}", kind),

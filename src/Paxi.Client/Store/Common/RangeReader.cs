@@ -171,14 +171,6 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
     private async Task<KeyPage> ListAsync(ScanKeys command, CancellationToken cancellationToken)
     {
         var reply = await store.SendAsync(command, cancellationToken).ConfigureAwait(false);
-
-        // A replica of release da70e9b6 only says that it cannot decode the command.
-        if (command.Descending && reply is { Store: null, FailureKind: FailureKind.Invalid })
-        {
-            var error = $"a descending scan needs every replica to be upgraded; the replica answered: {reply.Error}";
-            reply = Replies.Failed(error, FailureKind.Unsupported);
-        }
-
         return reply.Store as KeyPage ?? throw StoreClientBase.ExceptionFor(command, reply, cancellationToken);
     }
 

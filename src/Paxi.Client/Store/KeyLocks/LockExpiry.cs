@@ -14,12 +14,6 @@ namespace Paxi.Actors.Store;
 /// </summary>
 internal static class LockExpiry
 {
-    /// <summary>
-    /// The words for this feature in the list that a replica sends when it refuses a command that needs a total order.
-    /// Clients of release da70e9b6 look for them, so they must not change.
-    /// </summary>
-    public const string Offer = FailureMarkers.ExpiringLocks;
-
     /// <summary>An encoded expiry has <see cref="ExpiredValue"/> within this many bytes of its end.</summary>
     private const int TailBytes = 16;
 

@@ -40,8 +40,8 @@ namespace Paxi.Protocols.WPaxos;
 // quorums. A new process may join under the ID of a removed holder, and its promise says nothing about that holder. So
 // a leaving replica uses no lease, and a replica catches up for at least D before it gets a vote.
 //
-// Leases exist only in epochs with a placement. Other epochs may have replicas of release da70e9b6,
-// which neither grants nor honors leases. A variant with its own quorums has no placement, and always has leases.
+// Leases exist only in epochs with a placement. All replicas of an epoch must agree on whether it has leases, and
+// release 1f541300 follows that rule. A variant with its own quorums has no placement, and always has leases.
 
 /// <summary>Router → acceptor: extend my lease, and report the objects that I have lost.</summary>
 /// <param name="Start">As in <see cref="Accepts"/>.</param>
