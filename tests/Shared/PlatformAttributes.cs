@@ -9,7 +9,7 @@ internal sealed class LinuxFactAttribute : FactAttribute
     public LinuxFactAttribute() => Skip = SkipReason;
 
     public static string? SkipReason =>
-        OperatingSystem.IsLinux() ? null : "This test uses /proc, /dev or signals. Run it on Linux.";
+        OperatingSystem.IsLinux() ? null : "This test depends on /proc, /dev, signals or the sockets of Linux. Run it there.";
 }
 
 /// <inheritdoc cref="LinuxFactAttribute"/>

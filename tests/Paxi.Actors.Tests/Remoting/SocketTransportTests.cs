@@ -276,7 +276,8 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         Assert.Equal(own.Host, AkkaHandshake.Find(received.ToArray().AsMemory(FrameReader.HeaderBytes))?.Origin.Host);
     }
 
-    [Fact]
+    /// <summary>Only Linux leaves a connection unanswered when the backlog is full.</summary>
+    [LinuxFact]
     public async Task A_name_is_resolved_again_while_its_address_is_silent()
     {
         using var right = Listen();
@@ -292,8 +293,7 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
             () => Task.FromResult<(IPEndPoint, IPEndPoint?)>((lookups++ == 0 ? silent : open, null)),
             TimeSpan.FromMilliseconds(200), timeout.Token);
 
-        // Only Linux leaves a connection unanswered when the backlog is full.
-        Assert.True(!OperatingSystem.IsLinux() || open.Equals(socket.RemoteEndPoint));
+        Assert.Equal(open, socket.RemoteEndPoint);
     }
 
     [Theory]

@@ -252,14 +252,9 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
         Assert.Equal("paxi backup: not written: standard output: it is closed", error.ToString().TrimEnd());
     }
 
-    [Fact]
+    [UnixFact]
     public async Task An_export_to_a_broken_pipe_fails_if_the_pipe_is_named_as_a_file()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return;
-        }
-
         using var pipe = new Hosting.TriggerStream(static () => throw new IOException("Broken pipe"));
         using var error = new StringWriter();
         var context = new CliContext(pipe, error, Stream.Null, false, static () => 80) { OpenCluster = _ => Cluster };
