@@ -97,12 +97,10 @@ public sealed class LineLengthTests
 
     private static string[] GitFiles(string arguments)
     {
-        using var git = Process.Start(
-            new ProcessStartInfo("git", arguments) { WorkingDirectory = Repository, RedirectStandardOutput = true })!;
-        var output = git.StandardOutput.ReadToEnd();
-        git.WaitForExit();
-        Assert.True(git.ExitCode == 0, $"git {arguments} failed. This test needs a clone with its full history.");
-        return output.Split('\0', StringSplitOptions.RemoveEmptyEntries);
+        var git = Process.RunAndCaptureText("git", ["-C", Repository, .. arguments.Split(' ')]);
+        Assert.True(git.ExitStatus.ExitCode == 0,
+            $"git {arguments} failed. This test needs a clone with its full history. {git.StandardError}");
+        return git.StandardOutput.Split('\0', StringSplitOptions.RemoveEmptyEntries);
     }
 
     private static IEnumerable<TextLine> LongLines(string file, string text) => SourceText.From(text).Lines

@@ -136,14 +136,10 @@ public sealed class ProgramTests
 
     private static string Git(string arguments)
     {
-        using var git = Process.Start(new ProcessStartInfo("git", arguments)
-        {
-            WorkingDirectory = Path.Combine(AppContext.BaseDirectory, "../../../../.."),
-            RedirectStandardOutput = true,
-        })!;
-        var output = git.StandardOutput.ReadToEnd();
-        git.WaitForExit();
-        Assert.True(git.ExitCode == 0, $"git {arguments} failed. This test needs a clone with its full history.");
-        return output.TrimEnd();
+        var root = Path.Combine(AppContext.BaseDirectory, "../../../../..");
+        var git = Process.RunAndCaptureText("git", ["-C", root, .. arguments.Split(' ')]);
+        Assert.True(git.ExitStatus.ExitCode == 0,
+            $"git {arguments} failed. This test needs a clone with its full history. {git.StandardError}");
+        return git.StandardOutput.TrimEnd();
     }
 }

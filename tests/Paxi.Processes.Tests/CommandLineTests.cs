@@ -53,11 +53,7 @@ public sealed class CommandLineTests
     {
         await using var cluster = new ProcessCluster(1);
         var pipe = Path.Combine(cluster.Directory, "pipe");
-        using (var mkfifo = System.Diagnostics.Process.Start("mkfifo", [pipe]))
-        {
-            await mkfifo.WaitForExitAsync();
-        }
-
+        await System.Diagnostics.Process.RunAsync("mkfifo", [pipe]);
         File.AppendAllText(cluster.ConfigurationFile, "include \"pipe\"\n");
         await using var left = PaxiProcess.Start([.. arguments, "--config", cluster.ConfigurationFile]);
         await using var interrupted = PaxiProcess.Start([.. arguments, "--config", cluster.ConfigurationFile]);

@@ -65,21 +65,14 @@ public sealed class FullOutputTests
     [InlineData(">&-", "it is closed")]
     public async Task What_cannot_be_printed_is_told_on_standard_error(string redirection, string reason)
     {
-        var start = new ProcessStartInfo("/bin/sh") { RedirectStandardError = true };
-        foreach (var argument in new[]
-        {
+        var paxi = await Process.RunAndCaptureTextAsync("/bin/sh",
+        [
             "-c", $"exec \"$0\" \"$@\" {redirection}", Environment.ProcessPath ?? "dotnet",
             Path.Combine(AppContext.BaseDirectory, "paxi.dll"), "--version",
-        })
-        {
-            start.ArgumentList.Add(argument);
-        }
+        ]);
 
-        using var process = Process.Start(start)!;
-        var error = await process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-
-        Assert.Equal((4, $"paxi: done, but the output could not be written: {reason}\n"), (process.ExitCode, error));
+        Assert.Equal($"paxi: done, but the output could not be written: {reason}\n", paxi.StandardError);
+        Assert.Equal(4, paxi.ExitStatus.ExitCode);
     }
 }
 
@@ -162,13 +155,12 @@ internal sealed class SmallDisk : IDisposable
 
     private static bool Run(string program, params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
-        if (!process.WaitForExit(MountTimeout))
+        var status = Process.Run(program, arguments, silent: true, MountTimeout);
+        if (status.Canceled)
         {
-            process.Kill();
             throw new TimeoutException($"{program} {string.Join(' ', arguments)} did not end within {MountTimeout.TotalSeconds} s");
         }
 
-        return process.ExitCode == 0;
+        return status.ExitCode == 0;
     }
 }

@@ -8,7 +8,7 @@ namespace Paxi.Processes.Tests;
 /// </summary>
 internal static partial class InterruptSignal
 {
-    public const int Number = 2;
+    private const int Number = 2;
 
     private const nint Default = 0;
     private const nint Ignored = 1;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using Paxi.Tests;
 
 namespace Paxi.Processes.Tests;
@@ -6,8 +7,8 @@ namespace Paxi.Processes.Tests;
 /// <summary>A process of <c>paxi</c> or <c>paxi-bench</c>, which a test can send signals to.</summary>
 internal sealed class PaxiProcess : TestProcess
 {
-    private const int Continue = 18;
-    private const int Stop = 19;
+    /// <summary>SIGSTOP on Linux. <see cref="PosixSignal"/> has no name for it.</summary>
+    private const PosixSignal Stop = (PosixSignal)19;
 
     private PaxiProcess(ProcessStartInfo start)
         : base(start)
@@ -75,10 +76,10 @@ internal sealed class PaxiProcess : TestProcess
     }
 
     /// <summary>Ctrl-C.</summary>
-    public void SendInterrupt() => Signal(InterruptSignal.Number);
+    public void SendInterrupt() => Signal(PosixSignal.SIGINT);
 
     /// <summary>SIGSTOP: it stands still, as a machine does that is paused.</summary>
     public void Pause() => Signal(Stop);
 
-    public void Resume() => Signal(Continue);
+    public void Resume() => Signal(PosixSignal.SIGCONT);
 }

@@ -20,7 +20,7 @@ public sealed class ServiceTests
         await cluster.PutAsync(0, "k", "v");
         Assert.True(File.Exists(service.ReadyFile));
 
-        using var signal = Process.Start("/bin/sh", ["-c", $"kill -TERM {service.Id}"]);
+        service.Signal(PosixSignal.SIGTERM);
         await service.UntilToldAsync("STOPPING=1");
         Assert.Equal(0, await service.ExitStatusAsync());
         Assert.False(File.Exists(service.ReadyFile));
@@ -53,7 +53,7 @@ public sealed class ServiceTests
         await cluster.BootstrapAsync();
         await service.UntilToldAsync("READY=1");
 
-        using var signal = Process.Start("/bin/sh", ["-c", $"kill -HUP {service.Id}"]);
+        service.Signal(PosixSignal.SIGHUP);
 
         await cluster.UntilAsync("the reload is logged", async () =>
             (await File.ReadAllTextAsync(Path.Combine(cluster.Directory, "log")))
@@ -85,7 +85,7 @@ public sealed class ServiceTests
         await cluster.BootstrapAsync();
         await service.UntilToldAsync("READY=1");
 
-        using var signal = Process.Start("/bin/sh", ["-c", $"kill -TERM {service.Id}"]);
+        service.Signal(PosixSignal.SIGTERM);
 
         Assert.Equal(0, await service.ExitStatusAsync());
     }
@@ -188,6 +188,8 @@ public sealed class ServiceTests
         public string ReadyFile { get; }
 
         public Task<string> Errors { get; }
+
+        public void Signal(PosixSignal signal) => _process.Signal(signal);
 
         public async Task UntilToldAsync(string state)
         {

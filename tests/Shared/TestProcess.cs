@@ -10,7 +10,6 @@ namespace Paxi.Tests;
 internal class TestProcess : IAsyncDisposable
 {
     private const int KeptLines = 10_000;
-    private const int Terminate = 15;
 
     private static readonly TimeSpan KillTimeout = TimeSpan.FromMinutes(2);
 
@@ -81,7 +80,7 @@ internal class TestProcess : IAsyncDisposable
     }
 
     /// <summary>Sends SIGTERM, as an operator or a service manager does.</summary>
-    public void SendTerminate() => Signal(Terminate);
+    public void SendTerminate() => Signal(PosixSignal.SIGTERM);
 
     /// <summary>Sends SIGKILL to this process only, and waits for the end of its output.</summary>
     public async Task KillAsync()
@@ -106,16 +105,8 @@ internal class TestProcess : IAsyncDisposable
         Close();
     }
 
-    protected void Signal(int signal)
-    {
-        if (!HasExited && SendSignal(Id, signal) != 0)
-        {
-            throw new InvalidOperationException($"signal {signal} was not sent: error {Marshal.GetLastPInvokeError()}");
-        }
-    }
-
-    [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
-    private static extern int SendSignal(int process, int signal);
+    /// <summary>Does nothing if the process has exited.</summary>
+    protected void Signal(PosixSignal signal) => _process.Signal(signal);
 
     private void Keep(string? text, bool isError)
     {

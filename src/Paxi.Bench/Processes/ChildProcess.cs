@@ -111,12 +111,13 @@ internal sealed class ChildProcess : IAsyncDisposable
         using var timer = new CancellationTokenSource(timeout);
         try
         {
-            using var term = Process.Start("kill", ["-TERM", $"{_process.Id}"]);
+            _process.Signal(PosixSignal.SIGTERM);
             await _process.WaitForExitAsync(timer.Token);
             return true;
         }
-        catch (Exception fault) when (fault is OperationCanceledException or System.ComponentModel.Win32Exception)
+        catch (Exception fault) when (fault is OperationCanceledException or PlatformNotSupportedException)
         {
+            // Windows has no SIGTERM.
             Kill();
             return false;
         }

@@ -6,7 +6,8 @@ namespace Paxi.Bench.Processes;
 /// <summary>
 /// Kills child processes and removes temporary directories even if this process is killed (SIGKILL, out of memory). A
 /// shell reads their IDs and paths from a pipe that only this process holds open, and cleans up when the pipe closes.
-/// This does nothing on Windows.
+/// This does nothing on Windows. <see cref="ProcessStartInfo.KillOnParentExit"/> cannot replace it, because that is not
+/// available on macOS, and removes no directories.
 /// </summary>
 internal static class Orphans
 {

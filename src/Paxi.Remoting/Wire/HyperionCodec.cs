@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.RegularExpressions;
 using Hyperion;
@@ -77,10 +76,7 @@ internal sealed class HyperionCodec
         bytes = WithNames(bytes, _localNames);
         try
         {
-            var segment = MemoryMarshal.TryGetArray(bytes, out var array)
-                ? array
-                : new ArraySegment<byte>(bytes.ToArray());
-            using var stream = new MemoryStream(segment.Array!, segment.Offset, segment.Count, writable: false);
+            using var stream = new ReadOnlyMemoryStream(bytes);
             return _serializer.Deserialize<object>(stream);
         }
         catch (Exception fault)

@@ -178,8 +178,7 @@ public sealed class ReloadTests : CommandLineSpec
     {
         var path = Write(name, "");
         File.Delete(path);
-        using var mkfifo = Process.Start("mkfifo", [path]);
-        await mkfifo.WaitForExitAsync();
+        await Process.RunAsync("mkfifo", [path]);
         return path;
     }
 

@@ -83,16 +83,15 @@ public sealed class ShellWordsTests
         {
             const string show = """show() { printf '%s\0' show "$@"; printf '\1'; }""";
             File.WriteAllText(Path.Combine(directory.FullName, "script"), $"{show}\n{script}");
-            using var sh = Process.Start(new ProcessStartInfo("sh", ["-ef", "script"])
+            var sh = Process.RunAndCaptureText(new ProcessStartInfo("sh", ["-ef", "script"])
             {
                 WorkingDirectory = directory.FullName,
                 RedirectStandardOutput = true,
+                RedirectStandardError = true,
                 StandardOutputEncoding = Encoding.UTF8,
-            })!;
-            var output = sh.StandardOutput.ReadToEnd();
-            sh.WaitForExit();
-            Assert.Equal(0, sh.ExitCode);
-            return output.Split('\u0001')[..^1];
+            });
+            Assert.True(sh.ExitStatus.ExitCode == 0, sh.StandardError);
+            return sh.StandardOutput.Split('\u0001')[..^1];
         }
         finally
         {

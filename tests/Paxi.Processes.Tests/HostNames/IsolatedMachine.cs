@@ -92,9 +92,8 @@ internal sealed class IsolatedMachine : IAsyncDisposable
 
     private static bool IsSupported()
     {
-        using var trial = Process.Start(
+        var trial = Process.Run(
             "sh", ["-c", "unshare -rnm sh -ec \"$0\" 2>/dev/null", $"{Network}\nmount --bind /etc/hosts /etc/hosts"]);
-        trial.WaitForExit();
         return trial.ExitCode == 0;
     }
 

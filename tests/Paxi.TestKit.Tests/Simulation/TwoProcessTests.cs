@@ -39,12 +39,9 @@ public sealed class TwoProcessTests
 
     private static string InAnotherProcess(string[] arguments)
     {
-        var start = new ProcessStartInfo("dotnet", [typeof(TwoProcessTests).Assembly.Location, .. arguments]) { RedirectStandardOutput = true };
-        using var process = Process.Start(start)!;
-        var output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        Assert.Equal(SimulateCommand.Good, process.ExitCode);
-        return output;
+        var other = Process.RunAndCaptureText("dotnet", [typeof(TwoProcessTests).Assembly.Location, .. arguments]);
+        Assert.True(other.ExitStatus.ExitCode == SimulateCommand.Good, other.StandardOutput + other.StandardError);
+        return other.StandardOutput;
     }
 
     /// <summary>Of each kind of fault one, over all seeds.</summary>
