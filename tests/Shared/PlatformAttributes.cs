@@ -9,7 +9,7 @@ internal sealed class LinuxFactAttribute : FactAttribute
     public LinuxFactAttribute() => Skip = SkipReason;
 
     public static string? SkipReason =>
-        OperatingSystem.IsLinux() ? null : "This test depends on /proc, /dev, signals or the sockets of Linux. Run it there.";
+        OperatingSystem.IsLinux() ? null : "This test uses /proc, /dev, signals or Linux sockets. Run it on Linux.";
 }
 
 /// <inheritdoc cref="LinuxFactAttribute"/>
