@@ -7,7 +7,8 @@ namespace Paxi.Processes.Tests;
 /// <summary>A process of <c>paxi</c> or <c>paxi-bench</c>, which a test can send signals to.</summary>
 internal sealed class PaxiProcess : TestProcess
 {
-    /// <summary>SIGSTOP on Linux. <see cref="PosixSignal"/> has no name for it.</summary>
+    // The numbers of SIGCONT and SIGSTOP on Linux.
+    private const PosixSignal Continue = (PosixSignal)18;
     private const PosixSignal Stop = (PosixSignal)19;
 
     private PaxiProcess(ProcessStartInfo start)
@@ -81,5 +82,5 @@ internal sealed class PaxiProcess : TestProcess
     /// <summary>SIGSTOP: it stands still, as a machine does that is paused.</summary>
     public void Pause() => Signal(Stop);
 
-    public void Resume() => Signal(PosixSignal.SIGCONT);
+    public void Resume() => Signal(Continue);
 }
