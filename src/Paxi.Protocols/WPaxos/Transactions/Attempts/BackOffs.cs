@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -57,10 +56,6 @@ internal sealed class BackOffs(RouterContext router)
             EndAfter(client, TimeSpan.Zero);
         }
     }
-
-    /// <summary>The settlement that has asked the learner whether this object is still tied; null if none.</summary>
-    public Settlement? FindRechecking(ObjectKey key) =>
-        Settlements.FirstOrDefault(one => one.Step is TransactionStep.Rechecking && one.Found == key);
 
     private void EndAfter(Transaction transaction, TimeSpan delay)
     {

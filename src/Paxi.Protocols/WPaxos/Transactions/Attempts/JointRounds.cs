@@ -8,7 +8,7 @@ namespace Paxi.Protocols.WPaxos;
 /// Proposes the parts of a record, and tells their owner actors that they are decided only when all have a quorum (rule
 /// 2 in TransactionMessages.cs).
 /// </summary>
-internal sealed class JointRounds(IAttemptHost host, OwnerPool owners)
+internal sealed class JointRounds(RunningAttempts attempts, OwnerPool owners)
 {
     /// <param name="parts">One for each object of the attempt.</param>
     /// <param name="commands">The batch of the primary's slot.</param>
@@ -18,7 +18,7 @@ internal sealed class JointRounds(IAttemptHost host, OwnerPool owners)
         attempt.Round = (parts, commands);
         for (var index = 0; index < parts.Length; index++)
         {
-            host.Propose(attempt, index, BatchOf(index, commands), parts[index], isJoint: true);
+            attempts.Propose(attempt, index, BatchOf(index, commands), parts[index], isJoint: true);
         }
 
         // Failing would give up the ballots, and phase 1 may need more zones than this round does.

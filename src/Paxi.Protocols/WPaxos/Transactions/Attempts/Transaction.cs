@@ -4,11 +4,14 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>One attempt of the coordinator at a transaction over several objects.</summary>
+/// <summary>
+/// One attempt of the coordinator at a transaction over several objects. It is a <see cref="ClientTransaction"/> or a
+/// <see cref="Settlement"/>.
+/// </summary>
 /// <param name="number">The attempt's number, which is unique until the roles restart.</param>
 /// <param name="objects">The objects in ascending order. The first is the primary.</param>
 /// <param name="failures">The number of attempts that failed before this one.</param>
-internal abstract class Transaction(long number, ObjectKey[] objects, int failures)
+internal closed class Transaction(long number, ObjectKey[] objects, int failures)
 {
     public long Number => number;
 
@@ -41,11 +44,20 @@ internal abstract class Transaction(long number, ObjectKey[] objects, int failur
     /// <summary>The state of the reserved objects, in the order of <see cref="Objects"/>.</summary>
     public List<Reserved> Reserved { get; } = [];
 
+    /// <summary>The first object that is not reserved yet.</summary>
+    public ObjectKey NextObject => Objects[Reserved.Count];
+
     /// <summary>The objects in which a proposal of the current step is undecided.</summary>
     public SortedSet<ObjectKey> Undecided { get; } = [];
 
     /// <summary>The parts of its joint round, and the batch of the primary's slot; null until that begins.</summary>
     public (Share[] Parts, Batch Commands)? Round { get; set; }
+
+    /// <summary>Whether the unfinished transaction of this share must be settled before the attempt can run.</summary>
+    public abstract bool MustYieldTo(Share blocker);
+
+    /// <summary>Records the state of <see cref="NextObject"/>.</summary>
+    public virtual void AddReserved(Reserved reserved) => Reserved.Add(reserved);
 
     /// <summary>For each reserved object, the place that is this many slots after its last decided one.</summary>
     public Place[] Places(int after) =>
@@ -72,38 +84,12 @@ internal sealed class ClientTransaction(long number, TransactionRequest[] reques
 
     /// <summary>Whether its last slot is decided.</summary>
     public bool IsComplete => Step is TransactionStep.Closing && Undecided.Count == 0;
+
+    public override bool MustYieldTo(Share blocker) => true;
 }
 
-/// <summary>
-/// The completion of a transaction that an earlier attempt or another replica left unfinished: the recovery of a part
-/// in doubt, or the end of a two-phase commit.
-/// </summary>
-internal sealed class Settlement : Transaction
-{
-    /// <param name="found">The object that was found blocked.</param>
-    /// <param name="blocker">Its part in doubt, or the hold or commit in its last slot.</param>
-    public Settlement(long number, ObjectKey found, Share blocker, int failures)
-        : base(number, blocker.Objects(), failures) => (Found, Share, Id) = (found, blocker, blocker.Id);
-
-    public ObjectKey Found { get; }
-
-    /// <summary>The primary's share if it is known, and otherwise the share that was found.</summary>
-    public Share Share { get; private set; }
-
-    /// <summary>Whether the transaction still blocks its primary, with its commit or with a part in doubt.</summary>
-    public bool BlocksPrimary { get; private set; }
-
-    public bool IsOfParts => Share.Kind == ShareKind.Part;
-
-    /// <summary>A competing settlement needs the primary too, and this one has reserved it by then.</summary>
-    public override bool MayTakeInParallel => BlocksPrimary;
-
-    /// <summary>Takes the full list of objects from the primary's share, because the other shares omit them.</summary>
-    public void LearnPrimary(Share share) => (Share, Objects, BlocksPrimary) = (share, share.Objects(), true);
-}
-
-/// <summary>The step for which an attempt waits. Each way to commit or settle adds its own steps.</summary>
-internal abstract record TransactionStep
+/// <summary>The step for which an attempt waits. Each part of the coordinator adds its own steps.</summary>
+internal closed record class TransactionStep
 {
     /// <summary>Whether the coordinator retries a client's transaction that fails in this step.</summary>
     public virtual bool MayRetry => false;
@@ -114,15 +100,6 @@ internal abstract record TransactionStep
         public override bool MayRetry => true;
     }
 
-    /// <summary>The learner must report the dry run.</summary>
-    internal sealed record Reading : TransactionStep
-    {
-        public override bool MayRetry => true;
-    }
-
     /// <summary>The attempt's last slots must be decided.</summary>
     internal sealed record Closing : TransactionStep;
-
-    /// <summary>After a backoff, the learner must report whether the object is still tied.</summary>
-    internal sealed record Rechecking : TransactionStep;
 }

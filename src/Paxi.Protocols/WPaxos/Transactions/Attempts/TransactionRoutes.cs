@@ -125,29 +125,35 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
         return coordinator == router.Self ? null : coordinator;
     }
 
-    /// <summary>
-    /// The other replica that should settle a transaction, and the object to hand to it; null to settle it here. Two
-    /// replicas that did so at once would steal its objects from each other.
-    /// </summary>
-    /// <param name="failures">How often it has failed here, or was left to another replica.</param>
-    public (ReplicaId Settler, ObjectKey Object)? FindSettler(Settlement settlement, int failures)
+    /// <summary>Sends a transaction to the replica that <see cref="FindNewCoordinator"/> has chosen.</summary>
+    public void Forward(ReplicaId coordinator, OwnedRequest request) => routes.Forward(coordinator, request);
+
+    /// <summary>The other replica that claims the settlement's objects; null if none does, or it is too slow.</summary>
+    /// <param name="tries">How often the settlement has failed here, or was left to another replica.</param>
+    public ReplicaId? FindOtherClaimant(Settlement settlement, int tries)
     {
         var claimant = ClaimantOf(settlement.Objects, router.Self);
-        if (claimant is { } other && other != router.Self && failures < MaxClaimantAttempts)
+        return claimant != router.Self && tries < MaxClaimantAttempts ? claimant : null;
+    }
+
+    /// <inheritdoc cref="ContendedObjects.HasPriorityOverSelf"/>
+    public bool HasPriorityOverSelf(ReplicaId claimant, ObjectKey key) =>
+        router.Contended.HasPriorityOverSelf(claimant, key);
+
+    /// <summary>
+    /// The replica that began the settlement's transaction, or its replacement. Null if that is this replica, or if the
+    /// objects have a claimant.
+    /// </summary>
+    public ReplicaId? FindOtherResolver(Settlement settlement)
+    {
+        if (ClaimantOf(settlement.Objects, router.Self) is not null)
         {
-            // A recovery is short, so handing it to a slower replica would only make that one hand it back.
-            return settlement.IsOfParts && !router.Contended.HasPriorityOverSelf(other, settlement.Found)
-                ? null
-                : (other, settlement.Found);
+            return null;
         }
 
-        // The replica that began a two-phase commit may still own its objects. One that has left a part in doubt
-        // has given them up.
         var (primary, ballot, _) = settlement.Share.Primary;
-        var isLeftToCoordinator = claimant is null && failures == 0 && !settlement.IsOfParts;
-        return isLeftToCoordinator && routes.Resolver(primary, ballot) is var resolver && resolver != router.Self
-            ? (resolver, primary)
-            : null;
+        var resolver = routes.Resolver(primary, ballot);
+        return resolver == router.Self ? null : resolver;
     }
 
     private bool TryForwardToOwner(ObjectKey[] objects, OwnedRequest request)

@@ -12,35 +12,40 @@ namespace Paxi.Protocols.WPaxos;
 /// Inspecting → a joint round → Closing   all parts are in doubt
 /// </code>
 /// </summary>
-internal sealed class PartRecovery(IAttemptHost host, RouterContext router, OwnerPool owners, JointRounds rounds)
+internal sealed class PartRecovery(
+    IAttemptHost host, RouterContext router, OwnerPool owners, RunningAttempts attempts, JointRounds rounds,
+    BackOffs backOffs)
 {
     /// <summary>The recoveries that have asked the acceptors to confirm their ballots, by the round's number.</summary>
-    private readonly SortedDictionary<long, Settlement> _confirming = [];
+    private readonly SortedDictionary<long, PartSettlement> _confirming = [];
 
     /// <summary>Asks the learner for a receipt in the objects whose slots are decided.</summary>
-    public void Begin(Settlement recovery)
+    public void Begin(PartSettlement recovery)
     {
         Place[] decided = [.. recovery.Share.Places.Where((place, at) => IsDecided(place, recovery.Reserved[at]))];
         var query = new ReceiptQuery(recovery.Number, recovery.Share.Id, decided);
-        host.AskLearner(recovery, new Inspecting(), query);
+        attempts.AskLearner(recovery, new Inspecting(), query);
     }
 
-    public void OnReceiptKnown(Settlement recovery, bool hasReceipt)
+    public void OnReceiptKnown(ReceiptKnown known)
     {
-        if (recovery.Step is not Inspecting)
+        if (attempts.Find(known.Number) is not PartSettlement { Step: Inspecting } recovery)
         {
             return;
         }
 
         var doubts = DoubtsOf(recovery);
-        var areAllFound = recovery.BlocksPrimary && doubts.Count == recovery.Objects.Length;
-        if (hasReceipt || doubts.Count == 0)
+        if (known.HasReceipt || doubts.Count == 0)
         {
-            Close(recovery, doubts, hasReceipt);
+            Close(recovery, doubts, known.HasReceipt);
+            return;
         }
-        else if (!(areAllFound && HasBallotsOfRound(recovery, doubts)) && FindOutdated(recovery, doubts) is [_, ..] old)
+
+        var areAllFound = recovery.BlocksPrimary && doubts.Count == recovery.Objects.Length;
+        var outdated = areAllFound && HasBallotsOfRound(recovery, doubts) ? [] : FindOutdated(recovery, doubts);
+        if (outdated.Count > 0)
         {
-            old.ForEach(reserved => host.Unreserve(recovery, reserved.Object, isStale: true));
+            outdated.ForEach(reserved => host.Unreserve(recovery, reserved.Object, isStale: true));
             host.Fail(recovery);
         }
         else if (areAllFound)
@@ -96,11 +101,29 @@ internal sealed class PartRecovery(IAttemptHost host, RouterContext router, Owne
         }
     }
 
-    /// <summary>Call this when all proposals of the recovery are decided.</summary>
-    public void End(Settlement recovery)
+    /// <summary>Call this for each decided proposal of the recovery.</summary>
+    public void OnDecided(PartSettlement recovery)
+    {
+        if (recovery.Undecided.Count == 0)
+        {
+            End(recovery);
+        }
+    }
+
+    /// <summary>
+    /// After a backoff, asks the owner actors whether a part is still in doubt. An object that was lost in the meantime
+    /// is its new owner's concern.
+    /// </summary>
+    public void Retry(PartSettlement failed)
+    {
+        backOffs.Remove(failed);
+        Array.ForEach(failed.Objects, key => owners.Tell(key, new RecheckDoubt(failed.Failures + 1)));
+    }
+
+    private void End(PartSettlement recovery)
     {
         host.End(recovery);
-        host.OnSettled(recovery.Id);
+        backOffs.OnSettled(recovery.Id);
 
         // An object that was released early may have been taken again, and its report ignored during this recovery.
         Array.ForEach(recovery.Objects, key => owners.Tell(key, new RecheckDoubt(0)));
@@ -109,7 +132,7 @@ internal sealed class PartRecovery(IAttemptHost host, RouterContext router, Owne
     private static bool IsDecided(Place place, Reserved reserved) => reserved.Decided >= place.Slot;
 
     /// <summary>This record's parts in doubt, each with the index of its object.</summary>
-    private static List<(int Index, Proposal Vote)> DoubtsOf(Settlement recovery) =>
+    private static List<(int Index, Proposal Vote)> DoubtsOf(PartSettlement recovery) =>
     [
         .. recovery.Reserved.Index().Where(one => one.Item.Doubt?.Share?.Id == recovery.Id)
             .Select(static one => (one.Index, one.Item.Doubt!)),
@@ -117,23 +140,23 @@ internal sealed class PartRecovery(IAttemptHost host, RouterContext router, Owne
 
     /// <summary>Each place that a found part names, with the reservation of its object.</summary>
     private static IEnumerable<(Place Place, Reserved Reserved)> NamedBy(
-        Settlement recovery, List<(int Index, Proposal Vote)> doubts) =>
+        PartSettlement recovery, List<(int Index, Proposal Vote)> doubts) =>
         doubts.SelectMany(static doubt => doubt.Vote.Share!.Places)
             .Select(place => (place, recovery.Reserved[Array.BinarySearch(recovery.Objects, place.Object)]));
 
     /// <summary>Whether this replica has proposed the found round, and an epoch change has interrupted it.</summary>
-    private static bool HasBallotsOfRound(Settlement recovery, List<(int Index, Proposal Vote)> doubts) =>
+    private static bool HasBallotsOfRound(PartSettlement recovery, List<(int Index, Proposal Vote)> doubts) =>
         NamedBy(recovery, doubts).All(static named => named.Reserved.Ballot == named.Place.Ballot);
 
     /// <summary>The objects whose phase 1 may have missed a found round, because it is not above that round.</summary>
-    private static List<Reserved> FindOutdated(Settlement recovery, List<(int Index, Proposal Vote)> doubts) =>
+    private static List<Reserved> FindOutdated(PartSettlement recovery, List<(int Index, Proposal Vote)> doubts) =>
     [
         .. NamedBy(recovery, doubts)
             .Where(static one => !IsDecided(one.Place, one.Reserved) && one.Reserved.Ballot <= one.Place.Ballot)
             .Select(static named => named.Reserved),
     ];
 
-    private void BeginConfirming(Settlement recovery, List<(int Index, Proposal Vote)> doubts)
+    private void BeginConfirming(PartSettlement recovery, List<(int Index, Proposal Vote)> doubts)
     {
         var places = recovery.Places(after: 1);
         var request = new Confirm(
@@ -146,13 +169,13 @@ internal sealed class PartRecovery(IAttemptHost host, RouterContext router, Owne
     }
 
     /// <summary>Proposes each part again by itself if the record is decided, and otherwise a no-op.</summary>
-    private void Close(Settlement recovery, List<(int Index, Proposal Vote)> doubts, bool isDecided)
+    private void Close(PartSettlement recovery, List<(int Index, Proposal Vote)> doubts, bool isDecided)
     {
         recovery.Step = new TransactionStep.Closing();
         UnreserveAllBut(recovery, doubts);
         foreach (var (index, vote) in doubts)
         {
-            host.Propose(recovery, index, isDecided ? vote.Batch : Batch.NoOp, isDecided ? vote.Share : null);
+            attempts.Propose(recovery, index, isDecided ? vote.Batch : Batch.NoOp, isDecided ? vote.Share : null);
         }
 
         if (doubts.Count == 0)
@@ -161,7 +184,7 @@ internal sealed class PartRecovery(IAttemptHost host, RouterContext router, Owne
         }
     }
 
-    private void UnreserveAllBut(Settlement recovery, List<(int Index, Proposal Vote)> doubts)
+    private void UnreserveAllBut(PartSettlement recovery, List<(int Index, Proposal Vote)> doubts)
     {
         foreach (var key in recovery.Objects.Except(doubts.Select(static doubt => doubt.Vote.Place.Object)))
         {

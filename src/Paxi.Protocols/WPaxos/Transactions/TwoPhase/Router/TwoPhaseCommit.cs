@@ -40,31 +40,18 @@ namespace Paxi.Protocols.WPaxos;
 /// <code>
 /// Releasing → Closing     if the primary has the commit
 /// Fencing → Releasing     if it has not; the holds are abandoned
+/// Rechecking              after a failed attempt and its backoff
 /// </code>
 /// </summary>
-internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, OwnerPool owners)
+internal sealed class TwoPhaseCommit(
+    IAttemptHost host, RouterContext router, OwnerPool owners, RunningAttempts attempts, BackOffs backOffs)
 {
     /// <summary>All objects are reserved, so the commit's slot at the primary now determines the outcome.</summary>
-    public void Settle(Settlement settlement)
+    public void Begin(TwoPhaseSettlement settlement)
     {
-        var places = settlement.Share.Places;
-        for (var index = 1; settlement.BlocksPrimary && index < places.Count; index++)
+        if (settlement.BlocksPrimary && TryFailForMissingHold(settlement))
         {
-            // Phase 1 in a higher ballot finds every decided hold, unless it was lost with its zone or erased.
-            var (reserved, hold) = (settlement.Reserved[index], places[index]);
-            var mayBeLost = router.Replica.Epoch.Generation is { LastLoss: not null } or { SweepId: not 0 };
-            if (reserved.Decided < hold.Slot && !(mayBeLost && reserved.Ballot > hold.Ballot))
-            {
-                // There is a hold that this replica does not know of, so another replica owns the object now.
-                host.Unreserve(settlement, settlement.Objects[index], isStale: true);
-                host.Fail(settlement);
-                if (mayBeLost)
-                {
-                    owners.SeeBallot(hold.Object, hold.Ballot);
-                }
-
-                return;
-            }
+            return;
         }
 
         // A no-op in the primary's next slot makes sure that a missing commit can never be decided. That is normally
@@ -73,7 +60,7 @@ internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, Ow
         if (!settlement.BlocksPrimary && settlement.Reserved[0].Decided < settlement.Share.Primary.Slot)
         {
             settlement.Step = new Fencing();
-            host.Propose(settlement, 0, Batch.NoOp, null);
+            attempts.Propose(settlement, 0, Batch.NoOp, null);
         }
         else
         {
@@ -82,7 +69,7 @@ internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, Ow
     }
 
     /// <summary>Call this for each decided proposal of the settlement.</summary>
-    public void OnDecided(Settlement settlement, ObjectKey key)
+    public void OnDecided(TwoPhaseSettlement settlement, ObjectKey key)
     {
         var isReleased = settlement.Step is Releasing;
         if (settlement.Undecided.Count == 0)
@@ -96,7 +83,67 @@ internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, Ow
         }
     }
 
-    private void Advance(Settlement settlement)
+    /// <summary>
+    /// After a backoff, asks the learner whether the object is still tied. Another replica may have settled the
+    /// transaction, unknown to the owner actor.
+    /// </summary>
+    public void Retry(TwoPhaseSettlement failed)
+    {
+        failed.Step = new Rechecking();
+        router.Tell(WPaxosRoles.Learner, new TieQuery(failed.Found));
+    }
+
+    public void OnTieKnown(TieKnown known)
+    {
+        var failed = backOffs.Settlements.FirstOrDefault(one => one.Step is Rechecking && one.Found == known.Object);
+        if (failed is null)
+        {
+            return;
+        }
+
+        backOffs.Remove(failed);
+        if (known.Tie is { } tie && tie.Id == failed.Id)
+        {
+            host.Settle(known.Object, tie, failed.Failures + 1);
+        }
+        else
+        {
+            owners.Tell(known.Object, known.ForOwner());
+        }
+    }
+
+    /// <summary>
+    /// The holds were decided before their commit. If this replica does not know one of them, another replica owns that
+    /// object now, and the attempt fails.
+    /// </summary>
+    private bool TryFailForMissingHold(TwoPhaseSettlement settlement)
+    {
+        // Phase 1 in a higher ballot finds every decided hold, unless it was lost with its zone or erased.
+        var mayBeLost = router.Replica.Epoch.Generation is { LastLoss: not null } or { SweepId: not 0 };
+        for (var index = 1; index < settlement.Share.Places.Count; index++)
+        {
+            var reserved = settlement.Reserved[index];
+            var hold = settlement.Share.Places[index];
+            var isKnownOrLost = reserved.Decided >= hold.Slot || (mayBeLost && reserved.Ballot > hold.Ballot);
+            if (isKnownOrLost)
+            {
+                continue;
+            }
+
+            host.Unreserve(settlement, settlement.Objects[index], isStale: true);
+            host.Fail(settlement);
+            if (mayBeLost)
+            {
+                owners.SeeBallot(hold.Object, hold.Ballot);
+            }
+
+            return true;
+        }
+
+        return false;
+    }
+
+    private void Advance(TwoPhaseSettlement settlement)
     {
         switch (settlement.Step)
         {
@@ -112,15 +159,15 @@ internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, Ow
         }
     }
 
-    private void Release(Settlement settlement, bool isCommitted)
+    private void Release(TwoPhaseSettlement settlement, bool isCommitted)
     {
         settlement.Step = new Releasing(isCommitted);
         for (var index = 1; index < settlement.Objects.Length; index++)
         {
             if (settlement.Reserved[index].Tie is { Kind: ShareKind.Hold } hold && hold.Id == settlement.Id)
             {
-                var (batch, kind) = isCommitted ? (hold.Command, ShareKind.Release) : (Batch.NoOp, ShareKind.Abandon);
-                host.Propose(settlement, index, batch, hold.Of(kind));
+                var ending = hold.Of(isCommitted ? ShareKind.Release : ShareKind.Abandon);
+                attempts.Propose(settlement, index, isCommitted ? hold.Command : Batch.NoOp, ending);
             }
         }
 
@@ -136,13 +183,13 @@ internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, Ow
         }
     }
 
-    private void Close(Settlement settlement, bool isCommitted)
+    private void Close(TwoPhaseSettlement settlement, bool isCommitted)
     {
-        host.OnSettled(settlement.Id);
+        backOffs.OnSettled(settlement.Id);
         if (isCommitted)
         {
             settlement.Step = new TransactionStep.Closing();
-            host.Propose(settlement, 0, Batch.NoOp, null);
+            attempts.Propose(settlement, 0, Batch.NoOp, null);
         }
         else
         {
@@ -155,4 +202,7 @@ internal sealed class TwoPhaseCommit(IAttemptHost host, RouterContext router, Ow
 
     /// <summary>The releases must be decided, or the abandonments if there was no commit.</summary>
     private sealed record Releasing(bool IsCommitted) : TransactionStep;
+
+    /// <summary>After a backoff, the learner must report whether the object is still tied.</summary>
+    private sealed record Rechecking : TransactionStep;
 }
