@@ -11,9 +11,20 @@ public abstract class CoordinatorSpec()
     protected string Asked() =>
         Assert.Single(Sent<Prepare>().Select(static sent => sent.Message.Object.ToString()).Distinct());
 
-    /// <summary>What is proposed now, as <c>object slot kind</c>; the own zone votes for it.</summary>
-    protected string Steps() => string.Join(", ", Vote().SelectMany(static round => round.Proposals)
+    /// <summary>Asserts that exactly these slots are proposed, and lets the own zone vote for them.</summary>
+    /// <param name="expected">Each proposal as <c>object slot kind</c>, separated by commas.</param>
+    protected void VoteFor(string expected)
+    {
+        var proposed = VoteForAll();
+        Assert.Equal(expected, proposed);
+    }
+
+    /// <summary>Lets the own zone vote for whatever is proposed, and describes that.</summary>
+    protected string VoteForAll() => string.Join(", ", Vote().SelectMany(static round => round.Proposals)
         .Select(static proposal => $"{proposal.Place.Object} {proposal.Place.Slot} {proposal.Share?.Kind}".TrimEnd()));
+
+    protected void AssertNothingIsProposed() =>
+        Assert.DoesNotContain(Sent<Accepts>(), static sent => sent.To == Self && sent.Message.Proposals.Count > 0);
 
     /// <summary>A quorum answers this replica's first phase 1 of the object with these votes.</summary>
     private protected void PromisedWith(params Proposal[] votes)

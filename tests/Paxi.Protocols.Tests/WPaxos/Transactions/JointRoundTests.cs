@@ -18,9 +18,9 @@ public sealed class JointRoundTests : CoordinatorSpec
         PromisedByAll("x", Ballot(1, "1.1"));
         Assert.Empty(Told<Executed>());
 
-        Assert.Equal("x 1 Part, y 1 Part", Steps());
+        VoteFor("x 1 Part, y 1 Part");
         Assert.Single(Told<Executed>());
-        Assert.Equal("", Steps());
+        AssertNothingIsProposed();
         Assert.Equal("0", Status("waiting"));
     }
 
@@ -46,8 +46,8 @@ public sealed class JointRoundTests : CoordinatorSpec
         {
             Propose("x,y=1");
             Propose("x,y=1");
-            Assert.Equal($"x {slot} Part, y {slot} Part", Steps());
-            Assert.Equal("", Steps());
+            VoteFor($"x {slot} Part, y {slot} Part");
+            AssertNothingIsProposed();
         }
     }
 
@@ -60,7 +60,9 @@ public sealed class JointRoundTests : CoordinatorSpec
         Propose("y,x=2", asked: "2.1", session: 2);
         Propose("x,y=3", session: 3);
 
-        Assert.Equal(["x 2 Part, y 2 Part", "x 3 Part, y 3 Part", ""], [Steps(), Steps(), Steps()]);
+        VoteFor("x 2 Part, y 2 Part");
+        VoteFor("x 3 Part, y 3 Part");
+        AssertNothingIsProposed();
         Assert.Equal(("3", "0"), (Status("committed"), Status("waiting")));
     }
 
@@ -76,7 +78,7 @@ public sealed class JointRoundTests : CoordinatorSpec
         Accepted("1.3", round);
         Assert.Equal(2, Told<ExecuteDecided>().Sum(static learn => learn.Proposals.Count));
         Assert.Single(Told<Executed>());
-        Assert.Equal("x 3", Steps());
+        VoteFor("x 3");
     }
 
     /// <summary>Another replica may decide the record or not, so neither outcome is reported.</summary>
@@ -104,7 +106,8 @@ public sealed class JointRoundTests : CoordinatorSpec
         PromisedWith(new Proposal(places[1], Batch.NoOp, part), write);
 
         Tell(due);
-        Assert.Equal(["y 1 Part, y 2", "y 3 Cleanup, y 4"], [Steps(), Steps()]);
+        VoteFor("y 1 Part, y 2");
+        VoteFor("y 3 Cleanup, y 4");
     }
 
     /// <summary>1.2 refuses y without a higher ballot, as it does for a frozen key.</summary>

@@ -17,7 +17,7 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         Propose("y=1");
         Assert.Equal("y", Asked());
         PromisedWith(new Proposal(s_places[1], Batch.NoOp, s_part));
-        Assert.Equal("", Steps());
+        AssertNothingIsProposed();
         Assert.Equal("x", Asked());
     }
 
@@ -30,17 +30,18 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         Assert.Equal([s_id, s_id], parts.Select(static part => part.Id));
         Ballot[] named = [.. parts.SelectMany(static part => part.Places, static (_, place) => place.Ballot)];
         Assert.Equal([Ballot(1, "1.1")], named.Distinct());
-        Assert.Equal("y 2", Steps());
+        VoteFor("y 2");
     }
 
     [Fact]
     public void If_the_primary_has_no_part_a_no_op_replaces_the_found_one()
     {
         PromisedByAll("x", Ballot(1, "1.1"));
-        Assert.Equal("", Steps());
+        AssertNothingIsProposed();
 
         ConfirmBallots();
-        Assert.Equal(["y 1", "y 2"], [Steps(), Steps()]);
+        VoteFor("y 1");
+        VoteFor("y 2");
     }
 
     [Fact]
@@ -56,10 +57,11 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         }
 
         ConfirmBallots();
-        Assert.Equal(["y 1", "y 2"], [Steps(), Steps()]);
+        VoteFor("y 1");
+        VoteFor("y 2");
 
         ConfirmBallots();
-        Assert.Equal("x 1", Steps());
+        VoteFor("x 1");
     }
 
     [Fact]
@@ -68,7 +70,8 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         Receipts.Add((Key("x"), s_id));
         FindPrimaryExecuted();
 
-        Assert.Equal(["y 1 Part", "y 2"], [Steps(), Steps()]);
+        VoteFor("y 1 Part");
+        VoteFor("y 2");
     }
 
     /// <summary>The receipt may have been dropped after another replica took y and went past the part.</summary>
@@ -78,10 +81,11 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         FindPrimaryExecuted();
         var confirm = Sent<Confirm>()[0].Message;
         Tell(new Confirmed(Replica("1.1"), confirm.Start, confirm.Round, []));
-        Assert.Equal("", Steps());
+        AssertNothingIsProposed();
 
         Tell(new Confirmed(Replica("1.2"), confirm.Start, confirm.Round, []));
-        Assert.Equal(["y 1", "y 2"], [Steps(), Steps()]);
+        VoteFor("y 1");
+        VoteFor("y 2");
     }
 
     [Fact]
@@ -93,7 +97,7 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         Tell(new Confirmed(Replica("1.2"), confirm.Start, confirm.Round, [new Refused(0, Key("y"), Ballot(5, "2.1"))]));
         Tell(new Confirmed(Replica("1.3"), confirm.Start, confirm.Round, []));
 
-        Assert.Equal("", Steps());
+        AssertNothingIsProposed();
     }
 
     private void ConfirmBallots()

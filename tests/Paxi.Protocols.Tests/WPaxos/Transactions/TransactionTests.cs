@@ -41,7 +41,7 @@ public sealed class TransactionTests : CoordinatorSpec
         Assert.Equal("y", Asked());
         Tell(new Reject(Replica("3.1"), Key("y"), Ballot(1, "1.1"), Ballot(7, "2.1")));
         Propose("x=2", session: 2);
-        Assert.Equal("x 2", Steps());
+        VoteFor("x 2");
         Advance(400);
         Assert.Equal("y", Asked());
     }
@@ -120,6 +120,6 @@ public sealed class TransactionTests : CoordinatorSpec
         Assert.Empty(Told<ObjectQuery>());
         Assert.Equal("0", Status("waiting"));
         Propose("x,y=2", sequence: 2);
-        Assert.Contains("y 2 ", Steps(), StringComparison.Ordinal);
+        VoteFor("x 2 Part, y 2 Part");
     }
 }

@@ -14,9 +14,9 @@ public sealed class TwoPhaseSettlementTests : CoordinatorSpec
     {
         Left();
         PromisedByAll("x", Ballot(1, "1.1"));
-        Assert.Equal("x 1", Steps());
-        Assert.Equal("y 2 Abandon", Steps());
-        Assert.Equal("y 3", Steps());
+        VoteFor("x 1");
+        VoteFor("y 2 Abandon");
+        VoteFor("y 3");
     }
 
     /// <summary>The commit is there: it has happened.</summary>
@@ -25,9 +25,9 @@ public sealed class TwoPhaseSettlementTests : CoordinatorSpec
     {
         Left();
         PromisedWith(new Proposal(Places[0], s_command, Share(ShareKind.Commit)));
-        Assert.Equal("x 1 Commit", Steps());
+        VoteFor("x 1 Commit");
         Advance(20);
-        Assert.Equal("y 2 Release", Steps());
+        VoteFor("y 2 Release");
     }
 
     /// <summary>Two who settle the same transaction would take its objects from each other.</summary>
@@ -54,10 +54,10 @@ public sealed class TwoPhaseSettlementTests : CoordinatorSpec
         }
 
         Advance(50);
-        Assert.Equal("y 2 Abandon", Steps());
+        VoteFor("y 2 Abandon");
         Execute(Key("y"), 2);
         Advance(50);
-        Assert.Equal("y 3", Steps());
+        VoteFor("y 3");
     }
 
     /// <summary>Else the hold of z would be taken for one whose commit is missing.</summary>
@@ -69,8 +69,8 @@ public sealed class TwoPhaseSettlementTests : CoordinatorSpec
         Find(hold);
         Found(new Proposal(places[0], s_command, Share(ShareKind.Commit) with { Places = places }));
         Found(new Proposal(places[2], Batch.NoOp, hold with { Places = [places[0], places[2]] }));
-        Assert.Equal("y 2 Release, z 2 Release", Steps());
-        Assert.Equal("y 3, x 2", Steps());
+        VoteFor("y 2 Release, z 2 Release");
+        VoteFor("y 3, x 2");
     }
 
     /// <summary>The holds do not name each other, and none waits until another is abandoned.</summary>
@@ -84,8 +84,8 @@ public sealed class TwoPhaseSettlementTests : CoordinatorSpec
         Propose("z=1", session: 2);
         Found(new Proposal(other, Batch.NoOp, hold with { Places = [Places[0], other] }));
         PromisedByAll("x", Ballot(1, "1.1"));
-        Assert.Equal("x 1", Steps());
-        Assert.Equal("y 2 Abandon, z 2 Abandon", Steps());
+        VoteFor("x 1");
+        VoteFor("y 2 Abandon, z 2 Abandon");
     }
 
     /// <summary>A rival takes the primary each time. Without a backoff, neither of them would finish.</summary>
@@ -145,7 +145,8 @@ public sealed class TwoPhaseSettlementTests : CoordinatorSpec
 
         var again = Vote().SelectMany(static round => round.Proposals);
         Assert.Equal([(1, 0), (2, 1), (3, 2)], again.Select(static vote => ((int)vote.Place.Slot, (int)vote.Decided)));
-        Assert.StartsWith("x 4, x 5", Steps(), StringComparison.Ordinal);
+        var next = VoteForAll();
+        Assert.StartsWith("x 4, x 5", next, StringComparison.Ordinal);
     }
 
     private static readonly Batch s_command = Block(5, 1, "x,y=1");
@@ -176,7 +177,7 @@ public sealed class TwoPhaseSettlementTests : CoordinatorSpec
     private void Found(Proposal vote)
     {
         PromisedWith(vote);
-        Assert.Equal($"{vote.Place.Object} 1 {vote.Share!.Kind}", Steps());
+        VoteFor($"{vote.Place.Object} 1 {vote.Share!.Kind}");
         Advance(20);
     }
 }
