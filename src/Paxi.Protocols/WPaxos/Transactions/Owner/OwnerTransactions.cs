@@ -142,7 +142,7 @@ internal sealed class OwnerTransactions(IReservableOwner owner)
         if (_undecided is var (slot, put) && slot == decided)
         {
             _undecided = null;
-            _tie.Clear();
+            _tie.OnDecided(put.Share);
             owner.TellRouter(new PutDone(Key, put.Number));
         }
     }

@@ -48,8 +48,11 @@ internal sealed class OwnerTie(IOwnerHost owner)
 
     public void Forget() => _state = Unknown.Instance;
 
-    /// <summary>Call this when a proposal of the reserving transaction is decided. None of them ties.</summary>
-    public void Clear() => _state = Free.Instance;
+    /// <summary>
+    /// Call this when a proposal of the reserving transaction is decided. Only the tests propose one
+    /// that ties, to create the records that earlier releases have stored.
+    /// </summary>
+    public void OnDecided(Share? record) => _state = record is { Ties: true } ? Unknown.Instance : Free.Instance;
 
     public void InquireIfUnknown(ObjectSlots slots)
     {
