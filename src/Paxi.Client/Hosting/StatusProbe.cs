@@ -44,9 +44,9 @@ internal sealed class StatusProbe(Func<Task<ReplicaStatus?>> ask, TimeProvider t
     {
         try
         {
-            var target = await client.Ask<object>(new ClientActor.TargetQuery(mode), RequestTimeout)
+            var target = await client.Ask<object>(new ClientConnections.TargetQuery(mode), RequestTimeout)
                 .ConfigureAwait(false);
-            var replica = target is ClientActor.Target(var system, { } address)
+            var replica = target is ClientConnections.Target(var system, { } address)
                 ? await RosterLookup.FindReplicaAsync(system, address, RequestTimeout).ConfigureAwait(false)
                 : null;
             return replica is null ? null : await replica.Ask<object>(StatusRequest.Instance, RequestTimeout)

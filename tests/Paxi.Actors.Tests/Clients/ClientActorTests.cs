@@ -231,7 +231,7 @@ public sealed class ClientActorTests : ClientSpec
     public void The_bytes_that_wait_are_bounded()
     {
         StartOpen();
-        var most = (int)(ClientActor.MaxPendingBytes >> 20);
+        var most = (int)(SessionPool.MaxPendingBytes >> 20);
         Client.Tell(new Set("first", new byte[1 << 20]), TestActor);
         Next();
         for (var left = most; left > 0; left--)

@@ -77,8 +77,8 @@ public sealed class ContactPointTests
         using var balancer = new Relay { NextPort = () => Volatile.Read(ref port) };
         await using var client = Connect($"127.0.0.1:{balancer.Port},token=secret,learn-members=false");
         var write = client.SetAsync("k", "v");
-        var used = await AnsweredAsync(async () => (await client.Actor.Ask<ClientActor.Target>(
-            new ClientActor.TargetQuery(null), SecureNode.WaitTimeout)).Address);
+        var used = await AnsweredAsync(async () => (await client.Actor.Ask<ClientConnections.Target>(
+            new ClientConnections.TargetQuery(null), SecureNode.WaitTimeout)).Address);
 
         Volatile.Write(ref port, later.Ports[0]);
         balancer.Break(isReset: true);

@@ -1,13 +1,10 @@
 using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
-using Akka.Remote;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
-using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Clients;
@@ -34,77 +31,37 @@ namespace Paxi.Actors.Clients;
 // A refusal does not prove that an earlier attempt had no effect, so a single refusal never fails a write that was sent
 // more than once. ClientSession.cs explains why retries are safe. A read that was sent and not answered is also
 // unknown, although it changes nothing. That is how a history records that it returned no value.
-//
-// The client has one session for each read mode that it uses. A lane (ClientLane) is a class of commands, such as lease
-// renewals or watches, that gets a further session when it would otherwise wait behind the ordinary commands.
-//
-// If only some keys lack a quorum, the replica refuses their commands with a QuorumNotice. They move to a separate
-// session and are retried there until their deadline, so that they do not fill the window of the other commands.
 
 /// <summary>
-/// The actor behind a client. It keeps the session, follows leader hints, batches commands, retries them with the same
-/// sequence numbers and enforces deadlines. It receives a <see cref="Command"/> and answers the sender with one
-/// <see cref="Reply"/>. A single command is sent at once. Under load, commands wait a few milliseconds at most to be
-/// batched.
+/// The actor behind a client. It gives each command to one of the client's sessions, which batches it, sends it, and
+/// retries it until its deadline. It then passes the replicas' answers to that session, which completes the command. A
+/// single command is sent at once. Under load, commands wait a few milliseconds at most to be batched.
 /// </summary>
+/// <remarks>Times are ticks of the monotonic clock, which is read once for each message.</remarks>
 internal sealed class ClientActor : UntypedActor, IWithTimers
 {
-    /// <summary>
-    /// The maximum total size of queued and outstanding commands, in bytes. Further commands fail as overloaded.
-    /// </summary>
-    public const long MaxPendingBytes = 128 << 20;
-
-    /// <summary>The same bound for the session of each other lane.</summary>
-    private const long MaxLaneBytes = 16 << 20;
-
-    /// <summary>
-    /// How many blocked sessions of one read mode may be set aside. To detect retries, a per-object protocol keeps the
-    /// outcomes of 32,768 commands for each key, which is four full windows of the default size. With more sessions,
-    /// one client could make a busy key evict the outcomes of other clients.
-    /// </summary>
-    private const int MaxSpareSessions = 3;
-
-    private const int LaneCount = 7;
-    private const int ReadModeCount = 4;
-
     /// <summary>Deadlines and retries may be late by this much.</summary>
     private static readonly TimeSpan Granularity = TimeSpan.FromMilliseconds(10);
 
-    private readonly IClientTransport _transport;
-    private readonly AkkaTransport? _remote;
-    private readonly Random _random;
-    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[LaneCount, ReadModeCount];
-    private readonly List<ClientSession> _spares = [];
-    private readonly long[] _outcomeCounts = new long[3];
-    private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly Sink _sink;
-    private ClientSettings _settings;
-    private HomeZone _home;
-    private ClientSession[] _sessions = [];
-    private long _timerAt = long.MaxValue;
-    private bool _flushQueued;
-    private bool _isEnablingRevisions;
+    private readonly ClientConnections _connections;
+    private readonly SessionPool _sessions;
 
-    /// <summary>Null once a replica has answered, and if the transport explains its failures itself.</summary>
-    private AddressDiagnosis? _diagnosis;
+    /// <summary>The sessions send their requests through it, and it counts their outcomes.</summary>
+    private readonly RequestSink _sink;
+    private readonly Random _random;
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+
+    /// <summary>When the timer fires; the maximum if it is not set.</summary>
+    private long _timerAt = long.MaxValue;
+    private bool _isFlushQueued;
 
     /// <inheritdoc cref="Props(ClientSettings, IClientTransport, Random)"/>
     public ClientActor(ClientSettings settings, IClientTransport transport, Random random)
     {
-        (_settings, _transport, _random) = (settings, transport, random);
-        _sink = new Sink(this, Context, Self);
-        _home = new HomeZone(settings, _sink);
-        _remote = (transport as MemberTransport)?.Remote ?? transport as AkkaTransport;
-        if (_remote is not null)
-        {
-            Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
-            Context.System.EventStream.Subscribe(Self, typeof(ConnectionSaturated));
-        }
-
-        if (_remote?.Probe is { } probe)
-        {
-            _diagnosis = new AddressDiagnosis(probe, _log);
-        }
+        _random = random;
+        _connections = new ClientConnections(transport, Context);
+        _sink = new RequestSink(_connections, Context, random);
+        _sessions = new SessionPool(settings, _sink, random, _connections.Start);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -121,12 +78,20 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
     protected override void OnReceive(object message)
     {
         var now = Context.System.Clock().MonotonicClock.Ticks;
+        Dispatch(message, now);
+
+        // A few overdue commands must not hold up all later ones, which then continue in another session.
+        _sessions.ReplaceBlocked(now);
+        ScheduleTimer(now);
+    }
+
+    protected override void PostStop() => _sessions.Stop(Cause.Stopped);
+
+    private void Dispatch(object message, long now)
+    {
         switch (message)
         {
-            case ClientReplies replies:
-                _diagnosis = null;
-                OnReplies(replies, now);
-                break;
+            // Callers submit commands through a shared queue (the intake), or as messages.
             case ClientIntake intake:
                 OnIntake(intake, now);
                 break;
@@ -134,92 +99,112 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
                 OnCommand(command, now);
                 break;
             case Flush:
-                _flushQueued = false;
-                FlushAll(now);
-                break;
-            case ClientRefusal refusal:
-                _diagnosis = null;
-                _home.OnRefusal(refusal, now);
-                FindSession(refusal.Session)?.OnRefusal(refusal, now);
-                break;
-            case ClientInterrupted interrupted:
-                FindSession(interrupted.Session)?.OnInterrupted(now);
-                break;
-            case DisassociatedEvent closed:
-                OnDisconnected(closed.RemoteAddress, now);
-                break;
-            case ConnectionSaturated connection:
-                OnSaturated(connection, now);
-                break;
-            case MemberList list when _sessions.Length > 0:
-                OnMembers(list, now);
-                break;
-            case LearnedReadMode learned:
-                _settings = _settings with { ReadMode = learned.Mode };
-                break;
-            case MemberFinder.RefreshDue when _sessions.Length > 0:
-                Sender.Tell(new MemberFinder.Refresh(_remote!.Find(_sessions[0].Target)));
-                break;
-            case AddressDiagnosis.Result result:
-                OnDiagnosis(result, now);
-                break;
-            case TargetQuery query:
-                var used = _byLaneAndMode[(int)ClientLane.Ordinary, (int)(query.Mode ?? _settings.ReadMode)]
-                    ?? _sessions.FirstOrDefault();
-                Sender.Tell(new Target(Context.System, used is null ? null : _remote?.Find(used.Target)));
+                _isFlushQueued = false;
+                _sessions.Flush(now);
                 break;
             case CancelCommand cancel:
                 Cancel(cancel.Command);
                 break;
-            case Reply reply when _isEnablingRevisions:
-                OnRevisionsReply(reply, now);
+
+            // Replicas answer, refuse a request, or report that a membership change may have lost its commands.
+            case ClientReplies replies:
+                _connections.OnAnswered();
+                OnReplies(replies, now);
                 break;
+            case ClientRefusal refusal:
+                _connections.OnAnswered();
+                _sessions.OnRefusal(refusal, now);
+                break;
+            case ClientInterrupted interrupted:
+                _sessions.Find(interrupted.Session)?.OnInterrupted(now);
+                break;
+
+            // A deadline or a retry is due.
             case Tick:
-                OnTimer(now);
+                _timerAt = long.MaxValue;
+                _connections.DiagnoseIfSilent(_sessions, now);
+                _sessions.Sweep(now);
+                break;
+
+            // The client itself asks the store to enable revisions if a command needs them. This is the answer.
+            case Reply reply when _sink.IsEnablingRevisions:
+                _sink.IsEnablingRevisions = false;
+                _sessions.OnRevisionsReply(reply, now);
+                break;
+
+            // The client has learned which read mode to use by default.
+            case LearnedReadMode learned:
+                _sessions.SetDefaultReadMode(learned.Mode);
                 break;
             case StatusQuery:
                 Sender.Tell(Status());
                 break;
-            case not Reply when Sender is FutureActorRef<Reply> or FutureActorRef<object>:
-                Sender.Tell(Replies.Failed(
-                    $"invalid: {message.GetType().Name} is not a command; ask with one such as new Get(key)",
-                    FailureKind.Invalid));
-                break;
+
+            // A connection has closed, or the replicas or their addresses have changed.
             default:
-                Unhandled(message);
+                if (!_connections.Handle(message, _sessions, now))
+                {
+                    OnUnknownMessage(message);
+                }
+
                 break;
         }
-
-        ReplaceIfBlocked(ReadMode.Log, now);
-        ReplaceIfBlocked(ReadMode.Leader, now);
-        ScheduleTimer(now);
     }
 
-    protected override void PostStop()
+    /// <summary>Takes the commands that callers have encoded on their own threads, and sends them together.</summary>
+    private void OnIntake(ClientIntake intake, long now)
     {
-        foreach (var session in _sessions)
+        var taken = 0;
+        while (taken < ClientIntake.Capacity && intake.TryTake(out var command))
         {
-            session.Stop(Cause.Stopped);
+            taken++;
+            _sessions.Add(command, now);
+        }
+
+        _sessions.Flush(now);
+
+        // The remaining commands get another turn, after the answers that are in the mailbox.
+        var hasMore = intake.Took(taken, _sessions.HasAtMostOneCommand());
+        if (hasMore)
+        {
+            Self.Tell(intake, ActorRefs.NoSender);
         }
     }
 
+    /// <summary>Handles a command from an actor or from <c>Ask</c>. Its sender gets one <see cref="Reply"/>.</summary>
     private void OnCommand(Command command, long now)
     {
+        // A write with a time to live may take several commands, which a child actor sends one after the other.
         if (ExpiringWrite.Of(command, _random) is { } write)
         {
             Context.ActorOf(ExpiringWriteActor.Props(write, Sender).WithDispatcher(Context.Props.Dispatcher));
             return;
         }
 
-        PendingCommand pending;
+        if (EncodeOrRefuse(command) is not { } pending)
+        {
+            return;
+        }
+
+        _sessions.Add(pending, now);
+        if (!_isFlushQueued)
+        {
+            // The flush is queued behind everything in the mailbox, so those commands are sent together.
+            _isFlushQueued = true;
+            Self.Tell(Flush.Instance, ActorRefs.NoSender);
+        }
+    }
+
+    /// <returns>Null if the command is invalid. Its sender has then been answered.</returns>
+    private PendingCommand? EncodeOrRefuse(Command command)
+    {
         try
         {
-            pending = PendingCommand.Of(command, Sender);
+            return PendingCommand.Of(command, Sender);
         }
         catch (InvalidCommandException fault)
         {
             Sender.Tell(Replies.Unsendable(command, fault));
-            return;
         }
         catch (Exception fault) when (fault is ArgumentException or NullReferenceException)
         {
@@ -227,205 +212,9 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
             Sender.Tell(Replies.Failed(
                 $"invalid: a key, a list or another part of this {command.GetType().Name} is null or malformed",
                 FailureKind.Invalid));
-            return;
         }
 
-        Accept(pending, now);
-        if (!_flushQueued)
-        {
-            // The flush is queued behind everything in the mailbox, so those commands are sent together.
-            _flushQueued = true;
-            Self.Tell(Flush.Instance, ActorRefs.NoSender);
-        }
-    }
-
-    private void OnIntake(ClientIntake intake, long now)
-    {
-        var taken = 0;
-        while (taken < ClientIntake.Capacity && intake.TryTake(out var command))
-        {
-            taken++;
-            Accept(command, now);
-        }
-
-        FlushAll(now);
-        if (intake.Took(taken, HasAtMostOneCommand()))
-        {
-            Self.Tell(intake, ActorRefs.NoSender);
-        }
-    }
-
-    private bool HasAtMostOneCommand()
-    {
-        var commands = 0;
-        foreach (var session in _sessions)
-        {
-            commands += session.IsDeferred ? 0 : session.Load;
-        }
-
-        return commands <= 1;
-    }
-
-    private void Accept(PendingCommand command, long now)
-    {
-        if (command.HasEnded)
-        {
-            return;
-        }
-
-        command.Accept(_settings, now);
-        if (command.Deadline <= now)
-        {
-            _outcomeCounts[(int)Outcome.Failed]++;
-            command.End(Replies.Failed($"{Cause.TimedOut.Text} before it was sent", FailureKind.TimedOut));
-            return;
-        }
-
-        var session = SessionOf(ClientLane.Ordinary, command.Mode);
-
-        // The commands that fill the client may be waiting for this one to enable revisions.
-        var isOverloaded = IsOverloaded(command) && command.Command is not BeginRevisions;
-        if (isOverloaded)
-        {
-            FlushAll(now);
-            isOverloaded = IsOverloaded(command);
-        }
-
-        // A session takes room at the replicas and a write to open, so a lane gets one only when it needs it. Reads
-        // that a replica may hold always do. That session's own limits then replace the client's.
-        var bypassesBacklog = command.Lane != ClientLane.Ordinary && (isOverloaded || session.HasBacklog(now));
-        if (command.Lane == ClientLane.Held || bypassesBacklog)
-        {
-            session = SessionOf(command.IsPinned ? ClientLane.Pinned : command.Lane, command.Mode, session.Target);
-            isOverloaded = session.Waiting + session.Parked >= _settings.MaxWaiting
-                || session.Bytes + command.Body.Length > MaxLaneBytes;
-        }
-
-        if (isOverloaded)
-        {
-            _outcomeCounts[(int)Outcome.Failed]++;
-            command.End(Replies.Failed(Replies.Overloaded, FailureKind.Overloaded));
-            return;
-        }
-
-        session.Add(command);
-    }
-
-    /// <param name="first">The replica that a new session asks first; null for the first of the settings.</param>
-    private ClientSession SessionOf(ClientLane lane, ReadMode mode, ReplicaId? first = null)
-    {
-        ref var session = ref _byLaneAndMode[(int)lane, (int)mode];
-        if (session is null)
-        {
-            if (_sessions.Length == 0)
-            {
-                // No connection is opened before the first command.
-                (_transport as MemberTransport)?.Start(Context, _settings.Timeout);
-            }
-
-            var position = first is { } replica ? _settings.Replicas.IndexOf(replica) : 0;
-            session = new ClientSession(mode, _settings, _sink, _home, _random, position)
-            {
-                IsDeferred = lane == ClientLane.Deferred,
-            };
-            _sessions = [.. _byLaneAndMode.OfType<ClientSession>(), .. _spares];
-        }
-
-        return session;
-    }
-
-    /// <summary>
-    /// Without a total order, a few overdue commands can block a session's window. That session is set aside as a spare
-    /// to retry them, and the queued commands continue in another. Spares are used again, because a key forgets the
-    /// commands of a session only when it gets a later one from the same session.
-    /// </summary>
-    private void ReplaceIfBlocked(ReadMode mode, long now)
-    {
-        ref var current = ref _byLaneAndMode[(int)ClientLane.Ordinary, (int)mode];
-        if (current is { } blocked && blocked.IsBlocked(now) && TakeSpare(mode) is { } next)
-        {
-            current = next;
-            _spares.Add(blocked);
-            blocked.HandOver(next, now);
-        }
-    }
-
-    /// <summary>Returns a spare session that has room, or a new one, or null if the limit is reached.</summary>
-    private ClientSession? TakeSpare(ReadMode mode)
-    {
-        var session = _spares.Where(spare => spare.Mode == mode && spare.HasRoom)
-            .MinBy(static spare => spare.Outstanding);
-        if (session is not null)
-        {
-            _spares.Remove(session);
-        }
-        else if (_spares.Count(spare => spare.Mode == mode) < MaxSpareSessions)
-        {
-            session = new ClientSession(mode, _settings, _sink, _home, _random, first: 0);
-            _sessions = [.. _sessions, session];
-        }
-
-        return session;
-    }
-
-    private void OnRevisionsReply(Reply reply, long now)
-    {
-        _isEnablingRevisions = false;
-        foreach (var session in _sessions)
-        {
-            session.OnRevisionsReply(reply, now);
-        }
-    }
-
-    private void OnMembers(MemberList list, long now)
-    {
-        var positions = ((MemberTransport)_transport).Replace(list.Members);
-        _settings = _settings with { Replicas = [.. list.Members.Select(static member => member.Id)] };
-        _home = new HomeZone(_settings, _sink);
-        foreach (var session in _sessions)
-        {
-            session.OnReplicasChanged(_settings, _home, positions, now);
-        }
-    }
-
-    private void OnDiagnosis(AddressDiagnosis.Result result, long now)
-    {
-        if (_diagnosis is null)
-        {
-            return;
-        }
-
-        _diagnosis.Record(result, now);
-        if (result.AreAllNamesWrong)
-        {
-            Array.ForEach(_sessions, static session => session.Stop(Cause.WrongAddress));
-        }
-    }
-
-    private void OnDisconnected(Address address, long now)
-    {
-        for (var replica = 0; replica < _settings.Replicas.Length; replica++)
-        {
-            if (address.Equals(_remote?.Find(_settings.Replicas[replica])))
-            {
-                _remote!.OnDisconnected(_settings.Replicas[replica]);
-                foreach (var session in _sessions)
-                {
-                    session.OnDisconnected(replica, now);
-                }
-            }
-        }
-    }
-
-    private void OnSaturated(ConnectionSaturated connection, long now)
-    {
-        foreach (var replica in _remote!.ReplicasAt(connection.Peer))
-        {
-            foreach (var session in _sessions)
-            {
-                session.OnSaturated(_settings.Replicas.IndexOf(replica), now);
-            }
-        }
+        return null;
     }
 
     private static void Cancel(PendingCommand command)
@@ -441,41 +230,24 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>
-    /// Checks the limits for queued and parked commands; the latter wait for revisions to be enabled. Deferred
-    /// commands, whose keys lack a quorum, have the same limits but are counted separately.
-    /// </summary>
-    private bool IsOverloaded(PendingCommand command, bool isDeferred = false)
-    {
-        var waiting = 0;
-        var bytes = 0L;
-        foreach (var session in _sessions)
-        {
-            if (session.IsDeferred == isDeferred)
-            {
-                waiting += session.Waiting + session.Parked;
-                bytes += session.Bytes;
-            }
-        }
-
-        return waiting >= _settings.MaxWaiting || bytes + command.Body.Length > MaxPendingBytes;
-    }
-
+    /// <summary>The message has either results, or a notice that some commands were not executed.</summary>
     private void OnReplies(ClientReplies replies, long now)
     {
         try
         {
             if (DropNotice.Read(replies) is { } dropped)
             {
-                FindSession(dropped.Session)?.OnDropped(dropped, now);
+                // The replica has dropped the commands, so the session sends them again.
+                _sessions.Find(dropped.Session)?.OnDropped(dropped, now);
             }
-            else if (QuorumNotice.Read(replies) is not { } notice)
+            else if (QuorumNotice.Read(replies) is { } notice)
             {
-                FindSession(replies.Session)?.OnReplies(replies, now);
+                // Their keys lack a quorum, so they are retried apart from the other commands.
+                _sessions.Defer(notice, now);
             }
-            else if (FindSession(notice.Session) is { } session)
+            else
             {
-                Defer(session, notice, now);
+                _sessions.Find(replies.Session)?.OnReplies(replies, now);
             }
         }
         catch (WireFormatException fault)
@@ -484,61 +256,19 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Defer(ClientSession session, QuorumNotice notice, long now)
+    /// <summary>A caller of <c>Ask</c> gets an error at once, instead of waiting for its timeout.</summary>
+    private void OnUnknownMessage(object message)
     {
-        var target = session.Target;
-        foreach (var command in session.OnQuorumNotice(notice, now))
+        var isAsked = Sender is FutureActorRef<Reply> or FutureActorRef<object>;
+        if (isAsked && message is not Reply)
         {
-            if (IsOverloaded(command, isDeferred: true))
-            {
-                _outcomeCounts[(int)Outcome.Failed]++;
-                command.End(Replies.Failed($"{notice.Reason}; too many commands wait already", FailureKind.NoQuorum));
-            }
-            else
-            {
-                SessionOf(ClientLane.Deferred, command.Mode, target).Add(command);
-            }
+            Sender.Tell(Replies.Failed(
+                $"invalid: {message.GetType().Name} is not a command; ask with one such as new Get(key)",
+                FailureKind.Invalid));
         }
-
-        FlushAll(now);
-    }
-
-    /// <summary>Returns null for an earlier session, whose commands have all ended.</summary>
-    private ClientSession? FindSession(ulong id)
-    {
-        foreach (var session in _sessions)
+        else
         {
-            if (session.Id == id)
-            {
-                return session;
-            }
-        }
-
-        return null;
-    }
-
-    private void FlushAll(long now)
-    {
-        foreach (var session in _sessions)
-        {
-            session.Flush(now);
-        }
-    }
-
-    private void OnTimer(long now)
-    {
-        _timerAt = long.MaxValue;
-        if (_diagnosis is not null && _sessions.Any(static session => session.Bytes > 0))
-        {
-            _diagnosis.Probe(Self, now);
-        }
-
-        foreach (var session in _sessions)
-        {
-            if (session.Due <= now)
-            {
-                session.Sweep(now);
-            }
+            Unhandled(message);
         }
     }
 
@@ -548,13 +278,9 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
     /// </summary>
     private void ScheduleTimer(long now)
     {
-        var due = long.MaxValue;
-        foreach (var session in _sessions)
-        {
-            due = Math.Min(due, session.Due);
-        }
-
-        if (due > _timerAt - Granularity.Ticks || due == long.MaxValue)
+        var due = _sessions.NextDue();
+        var firesInTime = due > _timerAt - Granularity.Ticks;
+        if (firesInTime || due == long.MaxValue)
         {
             return;
         }
@@ -566,19 +292,19 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
 
     private RoleStatus Status()
     {
-        var log = _byLaneAndMode[(int)ClientLane.Ordinary, (int)ReadMode.Log];
-        KeyValuePair<string, string>[] members =
-            _transport is MemberTransport learned ? [new("replicas", learned.ToString())] : [];
+        // Writes use the session whose commands go through the log.
+        var writes = _sessions.FindOrdinary(ReadMode.Log);
+        KeyValuePair<string, string>[] members = _connections.Members is { } text ? [new("replicas", text)] : [];
         return new RoleStatus("client",
         [
-            new("session", log switch { null => "none", { IsOpen: true } => "open", _ => "opening" }),
-            new("asks", (log?.Target ?? _settings.Replicas[0]).ToString()),
-            new("waiting", Text(_sessions.Sum(session => session.Waiting))),
-            new("outstanding", Text(_sessions.Sum(session => session.Outstanding))),
-            new("done", Text(_outcomeCounts[(int)Outcome.Done])),
-            new("failed", Text(_outcomeCounts[(int)Outcome.Failed])),
-            new("unknown", Text(_outcomeCounts[(int)Outcome.Unknown])),
-            new("read", _settings.ReadMode.ToString().ToLowerInvariant()),
+            new("session", writes switch { null => "none", { IsOpen: true } => "open", _ => "opening" }),
+            new("asks", (writes?.Target ?? _sessions.Settings.Replicas[0]).ToString()),
+            new("waiting", Text(_sessions.All.Sum(session => session.Waiting))),
+            new("outstanding", Text(_sessions.All.Sum(session => session.Outstanding))),
+            new("done", Text(_sink.CountOf(Outcome.Done))),
+            new("failed", Text(_sink.CountOf(Outcome.Failed))),
+            new("unknown", Text(_sink.CountOf(Outcome.Unknown))),
+            new("read", _sessions.Settings.ReadMode.ToString().ToLowerInvariant()),
             .. members,
         ]);
 
@@ -588,12 +314,6 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
     /// <summary>Cancels a command that came through a <see cref="ClientIntake"/>.</summary>
     internal sealed record CancelCommand(PendingCommand Command) : INoSerializationVerificationNeeded;
 
-    /// <summary>Asks where reads of a mode are sent; null is the default mode.</summary>
-    internal sealed record TargetQuery(ReadMode? Mode) : INoSerializationVerificationNeeded;
-
-    /// <summary>The answer to <see cref="TargetQuery"/>. The address is null if the transport has none.</summary>
-    internal sealed record Target(ActorSystem System, Address? Address) : INoSerializationVerificationNeeded;
-
     private sealed record Flush : INoSerializationVerificationNeeded
     {
         public static readonly Flush Instance = new();
@@ -602,34 +322,5 @@ internal sealed class ClientActor : UntypedActor, IWithTimers
     private sealed record Tick : INoSerializationVerificationNeeded
     {
         public static readonly Tick Instance = new();
-    }
-
-    private sealed class Sink(ClientActor client, IUntypedActorContext context, IActorRef self) : IRequestSink
-    {
-        public string? ConnectionError =>
-            client._remote?.Mismatch ?? TransportError ?? client._diagnosis?.Error;
-
-        public bool IsClusterReplaced => client._remote is { IsClusterReplaced: true };
-
-        public DateTimeOffset WallTime => context.System.Scheduler.Now;
-
-        private string? TransportError =>
-            RemoteAccess.Find(context.System) is { } access ? access.Rejection?.Message ?? access.Unreached : null;
-
-        public void Send(ReplicaId to, ClientRequests requests) => client._transport.Send(to, requests, self);
-
-        public ulong ChooseSession(ulong floor) =>
-            SessionIds.Choose(context.System.Scheduler.Now, client._random, floor);
-
-        public void BeginRevisions()
-        {
-            if (!client._isEnablingRevisions)
-            {
-                client._isEnablingRevisions = true;
-                self.Tell(new BeginRevisions(), self);
-            }
-        }
-
-        public void Ended(Outcome outcome) => client._outcomeCounts[(int)outcome]++;
     }
 }
