@@ -12,106 +12,66 @@ using Paxi.Protocols.Common;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>
-/// The proposer of Multi-Paxos. It queues the clients' requests, runs an <see cref="Election"/> when one is due, and
-/// proposes them through a <see cref="Leadership"/> while it leads. It also tells the gateway and the reader who leads.
+/// The proposer of Multi-Paxos, which runs at every replica. One of them leads until it fails, and the other replicas
+/// forward their clients' requests to it. A ballot is like a term of Raft, and a slot is a log index.
 /// </summary>
 /// <remarks>
-/// Normally one replica leads until it fails, and the others forward requests to it. With <c>ephemeral-leader</c>,
-/// there is no stable leader: each replica campaigns whenever it has requests of its own.
-/// A step-down with <c>lost: true</c> delays this replica's next election. <c>Election.OwnBallot</c> is null at a
-/// follower, so no ballot is above or below it there.
+/// <code>
+/// Follower ---- the failure detector hears no leader ----> Candidate: phase 1, run by Election
+/// Candidate --- a quorum has promised its ballot --------> Leader: phase 2, run by Leadership
+/// Either ------ a higher ballot, a timeout or a fault ---> Follower
+/// </code>
+/// A replica that steps down with <c>lost: true</c> waits longer before its next election.
 /// </remarks>
-internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
+internal class LeaderActor : RoleActor, IElectionHost
 {
-    private const int MaxBackOffDoublings = 6;
-
     private readonly ReplicaContext _context;
-    private readonly Flusher _flusher;
     private readonly PaxosOptions _options;
     private readonly LeaderCounters _counters;
-    private readonly ReplicaId _self;
-    private readonly Election _election;
+    private readonly Flusher _flusher;
+    private readonly LeaderHealth _health;
+
+    /// <summary>Passes the leadership to another replica, on request or before an orderly stop.</summary>
     private readonly LeaderHandover _handover;
-    private readonly WaitingBatches _waiting;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
     /// <summary>Null unless this replica leads.</summary>
     private Leadership? _leadership;
 
-    /// <summary>The ballot of the known leader, or zero.</summary>
-    private Ballot _leaderBallot;
-
-    /// <summary>
-    /// A leader that was heard while this replica was a candidate with a higher ballot, or zero. The detector reports
-    /// it only once, so it is kept here and becomes the known leader if the campaign fails.
-    /// </summary>
-    private Ballot _fallbackLeader;
-
-    /// <summary>Leaderships and campaigns that ended, for any reason, since a slot was last decided here.</summary>
-    private int _consecutiveLosses;
-
     public LeaderActor(ReplicaContext context, PaxosOptions options)
     {
-        (_context, _options, _self) = (context, options, context.Self);
+        _context = context;
+        _options = options;
         _counters = new LeaderCounters(context.Self);
         _flusher = new Flusher(this, Self);
-        _election = new Election(this, context, options, PaxosRoles.Log, Context);
-        _handover = new LeaderHandover(this, context, PaxosRoles.Log, Context);
-        _waiting = new WaitingBatches(
-            options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
+        Election = new Election(this, context, options, PaxosRoles.Log, Context);
+        KnownLeader = new KnownLeader(context, Election);
+        Requests = new RequestQueue(context, options, KnownLeader, _counters);
+        _health = new LeaderHealth(context.Self, Election, _log);
+        var steps = new HandoverSteps(this, context, options, Election, KnownLeader, () => _leadership);
+        _handover = new LeaderHandover(steps, context, PaxosRoles.Log, Context);
     }
 
+    /// <summary>The highest ballot that the local acceptor is known to have promised.</summary>
     public Ballot Promised { get; private set; }
 
-    /// <summary>The leader's ballot, for handovers. An ephemeral leader hands nothing over, so it has zero.</summary>
-    public Ballot Leader => _options.IsEphemeralLeader ? Ballot.Zero : _leaderBallot;
+    protected Election Election { get; }
 
-    public bool CanTakeOver => _election.CanTakeOver;
+    /// <summary>Who leads, as far as this replica knows. It tells the local roles where to send requests.</summary>
+    protected KnownLeader KnownLeader { get; }
 
-    public long Decided => _leadership?.Slots.Decided ?? 0;
+    /// <summary>The clients' requests that have no slot yet.</summary>
+    protected RequestQueue Requests { get; }
 
-    public static Props Props(ReplicaContext context, PaxosOptions options) =>
-        Akka.Actor.Props.Create(() => new LeaderActor(context, options));
-
-    public IWireMessage Prepare(Ballot ballot, long firstSlot) => new Prepare(_self, ballot, firstSlot);
-
-    /// <summary>Phase 1 begins when the learner has reported how far it is.</summary>
-    public void OnCampaign(Ballot ballot)
-    {
-        _counters.Elections.Add();
-        Timers.Cancel(BackOffEnded.Instance);
-        _context.Role(PaxosRoles.Learner).Tell(LearnerQuery.Instance, Self);
-    }
-
-    public bool IsDrained(ReplicaId successor) => _leadership is { InFlight: 0, Slots.HasSlotsToRecover: false };
-
-    public void OnResumed() => _leadership?.Fill();
-
-    /// <summary>
-    /// Gives up the leadership in a handover. Stepping down tells the local reader that the lease has ended, before any
-    /// peer hears of it. So every read that still uses the lease arrived before the successor could decide anything.
-    /// </summary>
-    public void Resign()
-    {
-        _leadership?.SendCommit(toPeers: true);
-        _election.StepDown(lost: false);
-    }
-
-    public void OnResigned(Ballot ballot)
-    {
-        _election.Observe(ballot);
-        _context.Role(PaxosRoles.Acceptor).Tell(new LeaseReleased(ballot), Self);
-        if (_leaderBallot == ballot)
-        {
-            AnnounceLeader(Ballot.Zero);
-        }
-    }
-
-    public void TakeOver() => _election.Campaign();
+    public static Props Props(ReplicaContext context, PaxosOptions options) => options.IsEphemeralLeader
+        ? Akka.Actor.Props.Create(() => new EphemeralLeaderActor(context, options))
+        : Akka.Actor.Props.Create(() => new LeaderActor(context, options));
 
     protected override void OnReceive(object message)
     {
         Dispatch(message);
+
+        // Any message may let a running handover take its next step.
         _handover.Advance();
     }
 
@@ -119,107 +79,60 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
     {
         switch (message)
         {
-            case Accepted accepted:
-                OnAccepted(accepted);
-                break;
+            // Phase 2: the leader proposes requests, and counts the answers.
             case Propose propose:
                 OnPropose(propose.Batch);
-                break;
-            case Confirmed confirmed:
-                if (CheckMember(confirmed.From) && _leadership?.Ballot == confirmed.Ballot)
-                {
-                    _leadership.OnConfirmed(confirmed);
-                }
-
                 break;
             case Flush:
                 _flusher.OnFlush();
                 _leadership?.Fill();
                 break;
-            case TransferLeadership when _options.IsEphemeralLeader:
-                Sender.Tell(new TransferResult(TransferOutcome.NotSupported, null), Self);
+            case Accepted accepted:
+                OnAccepted(accepted);
                 break;
-            case HandOver when _options.IsEphemeralLeader:
-                Sender.Tell(HandedOver.Instance, Self);
+            case Confirmed confirmed:
+                OnConfirmed(confirmed);
                 break;
-            default:
-                if (!_handover.Handle(message))
-                {
-                    OnEvent(message);
-                }
+            case Leadership.CommitDue:
+                OnCommitDue();
+                break;
+            case Tick:
+                OnTick();
+                break;
 
+            // Phase 1: a candidate learns how far its replica is, and collects promises.
+            case AcceptorReady ready:
+                OnAcceptorReady(ready);
                 break;
-        }
-    }
-
-    private void OnEvent(object message)
-    {
-        switch (message)
-        {
+            case LearnedTo learned:
+                OnLearned(learned);
+                break;
             case Promise promise:
                 OnPromise(promise);
                 break;
-            case LearnedTo learned:
-                OnLearned(learned.Slot);
-                break;
+
+            // Another replica leads or campaigns.
             case Reject reject:
                 OnReject(reject);
                 break;
             case BallotRaised raised:
-                OnHigherBallot(raised.Ballot);
-                break;
-            case AcceptorReady ready:
-                OnReady(ready);
+                OnBallotRaised(raised.Ballot);
                 break;
             case LeaderHeard heard:
                 OnLeaderHeard(heard.Ballot);
                 break;
             case LeaderSuspected suspected:
-                if (suspected.Ballot == _leaderBallot)
-                {
-                    AnnounceLeader(Ballot.Zero);
-                }
+                KnownLeader.OnSuspected(suspected.Ballot);
+                break;
 
-                if (suspected.Ballot == _fallbackLeader)
-                {
-                    _fallbackLeader = Ballot.Zero;
-                }
+            // A leader steps down if it has lost its quorum, or if its own learner or disk does not keep up.
+            case ContactChanged or ContactLost or LearnerLate or DiskBehind:
+                _health.Check(_leadership, message);
+                break;
 
-                break;
-            case ContactChanged changed when _leadership?.Ballot == changed.Ballot:
-                (_leadership.Contact, _election.RoundTrip) = (changed.Members, changed.RoundTrip);
-                break;
-            case ContactLost when _leadership?.IsQuorumVoting() == true:
-                // The detector repeats its report with each heartbeat.
-                break;
-            case Installing when _options.IsEphemeralLeader:
-                _election.Handle(message);
-                AnnounceLeader(_leaderBallot);
-                CampaignIfEphemeral();
-                break;
-            case LearnerLate late when _leadership?.Ballot == late.Ballot:
-                _log.Warning(
-                    "{0} has stopped executing the decisions of ballot {1}. It steps down.", _self, late.Ballot);
-                _election.StepDown(lost: true);
-                break;
-            case DiskBehind behind when _leadership?.Ballot == behind.Ballot:
-                _log.Warning("The disk of {0} does not keep up with ballot {1}. It steps down.", _self, behind.Ballot);
-                _election.StepDown(lost: true);
-                break;
-            case Tick when _leadership is not null:
-                OnTick(_leadership);
-                break;
-            case Leadership.CommitDue when _leadership is { Slots.Open: 0 }:
-                _leadership.SendCommit(toPeers: true);
-                break;
-            case BackOffEnded when WantsToLead:
-                _election.Campaign();
-                break;
-            case BackOffEnded or Tick or Leadership.CommitDue or ContactChanged or LearnerLate or DiskBehind:
-                // The message belongs to a campaign or a ballot that has ended, or needs no action now.
-                break;
+            // The rest belongs to a handover or to the election, such as the detector's request for a campaign.
             default:
-                if (!_election.Handle(message))
+                if (!_handover.Handle(message) && !Election.Handle(message))
                 {
                     Unhandled(message);
                 }
@@ -228,66 +141,131 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         }
     }
 
-    private void OnReady(AcceptorReady ready)
+    // Phase 2.
+
+    /// <summary>A candidate queues requests too, because it expects to lead soon.</summary>
+    private void OnPropose(Batch batch)
     {
-        Promised = Ballot.Max(Promised, ready.Promised);
-        _election.Start(ready.IsNew);
-        AnnounceLeader(Ballot.Zero);
-        CampaignIfEphemeral();
+        if (!Election.IsCandidateOrLeader)
+        {
+            Requests.Refuse(batch, RefusalReason.NoLeader);
+        }
+        else if (Requests.AddOrRefuse(batch, Now) && _leadership is not null)
+        {
+            // The flush follows the requests that are in the mailbox now, so they can share a slot.
+            _flusher.Queue();
+        }
     }
 
-    /// <summary>The pause grows with each loss, so that dueling proposers do not go on forever.</summary>
-    private void CampaignIfEphemeral()
+    private void OnAccepted(Accepted accepted)
     {
-        if (!WantsToLead || Timers.IsTimerActive(BackOffEnded.Instance))
+        if (FindMember(accepted.From) is { } member && _leadership?.Ballot == accepted.Ballot)
+        {
+            _leadership.OnAccepted(accepted.Slot, member);
+        }
+    }
+
+    /// <summary>An acceptor confirms for a read that this replica still leads, as in Raft's ReadIndex.</summary>
+    private void OnConfirmed(Confirmed confirmed)
+    {
+        if (FindMember(confirmed.From) is not null && _leadership?.Ballot == confirmed.Ballot)
+        {
+            _leadership.OnConfirmed(confirmed);
+        }
+    }
+
+    /// <summary>The commit index gets a message of its own only if no slot is in flight.</summary>
+    private void OnCommitDue()
+    {
+        if (_leadership is { Slots.Open: 0 })
+        {
+            _leadership.SendCommit(toPeers: true);
+        }
+    }
+
+    /// <summary>Runs at the leader, once in each heartbeat interval.</summary>
+    private void OnTick()
+    {
+        if (_leadership is not null)
+        {
+            _context.Role(KernelRoles.Detector).Tell(new StartHeartbeats(_leadership.Ballot), Self);
+            _leadership.SendCommit(toPeers: true);
+            _leadership.Retransmit(Election.RetransmitTimeout);
+        }
+    }
+
+    // Phase 1.
+
+    /// <summary>The local acceptor has read its promise from the disk, so a higher ballot can be chosen.</summary>
+    private void OnAcceptorReady(AcceptorReady ready)
+    {
+        Promised = Ballot.Max(Promised, ready.Promised);
+        Election.Start(ready.IsNew);
+        KnownLeader.Announce(Ballot.Zero);
+    }
+
+    /// <summary>This replica has become a candidate. Phase 1 begins when the learner has said how far it is.</summary>
+    public virtual void OnCampaign(Ballot ballot)
+    {
+        _counters.Elections.Add();
+        _context.Role(PaxosRoles.Learner).Tell(LearnerQuery.Instance, Self);
+    }
+
+    /// <summary>The local learner has executed every slot up to this one.</summary>
+    private void OnLearned(LearnedTo learned)
+    {
+        // A handover asks the learner too, and takes the answer that it waits for.
+        if (_handover.Handle(learned))
         {
             return;
         }
 
-        if (_consecutiveLosses == 0)
+        if (_leadership is not null)
         {
-            _election.Campaign();
+            SkipLearnedSlots(_leadership, learned.Slot);
+        }
+        else if (Election is { State: ElectionState.Candidate, OwnBallot: null })
+        {
+            // A candidate has no ballot of its own until its phase 1 begins.
+            Election.BeginPhase1(learned.Slot + 1);
         }
         else
         {
-            var longest = (1 << Math.Min(_consecutiveLosses, MaxBackOffDoublings)) * _options.HeartbeatInterval / 4;
-            Timers.StartSingleTimer(BackOffEnded.Instance, BackOffEnded.Instance, _election.RandomBelow(longest));
+            // A running phase 1 asks only for the later slots from now on.
+            Election.OnCaughtUp(learned.Slot);
         }
     }
 
-    private void OnLearned(long slot)
+    private void SkipLearnedSlots(Leadership leadership, long lastLearned)
     {
-        if (_leadership is null)
+        if (leadership.Slots.MoveTo(lastLearned))
         {
-            if (_election is { State: ElectionState.Candidate, OwnBallot: null })
-            {
-                _election.BeginPhase1(slot + 1);
-            }
-            else
-            {
-                _election.OnCaughtUp(slot);
-            }
-        }
-        else if (_leadership.Slots.MoveTo(slot))
-        {
-            _leadership.Fill();
+            leadership.Fill();
         }
         else
         {
             // A slot that is still open in this ballot was learned from a peer, so another leader may have decided it.
-            _election.StepDown(lost: false);
+            Election.StepDown(lost: false);
         }
     }
 
+    /// <summary>The request for a promise, which the election sends to each acceptor.</summary>
+    public IWireMessage Prepare(Ballot ballot, long firstSlot) => new Prepare(_context.Self, ballot, firstSlot);
+
     private void OnPromise(Promise promise)
     {
-        if (CheckMember(promise.From) && _election.OnPromise(promise) == PromiseOutcome.Taken
-            && _election.TryWin() is { } phase1)
+        if (FindMember(promise.From) is null)
+        {
+            return;
+        }
+
+        if (Election.OnPromise(promise) == PromiseOutcome.Taken && Election.TryWin() is { } phase1)
         {
             Lead(new Phase2(phase1, _context.Quorums));
         }
     }
 
+    /// <param name="slots">Begins with the entries that phase 1 has found, which must be proposed again.</param>
     private void Lead(Phase2 slots)
     {
         if (_leadership is not null)
@@ -296,213 +274,116 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
                 $"it would begin {slots.Ballot} before it has left {_leadership.Ballot}");
         }
 
-        _leadership = new Leadership(
-            _context, _options, slots, _waiting, _flusher, _counters, _handover, Timers, Context.System.Clock());
+        var clock = Context.System.Clock();
+        _leadership =
+            new Leadership(_context, _options, slots, Requests.Waiting, _flusher, _counters, _handover, Timers, clock);
         Timers.CancelAll();
-        _log.Info("{0} leads with ballot {1} from slot {2}", _self, slots.Ballot, slots.Decided + 1);
-        _context.Observer.Led(_self, "", slots.Ballot);
-        AnnounceLeader(slots.Ballot);
-        _context.Role(PaxosRoles.Reader).Tell(new LeadershipWon(slots.Ballot, slots.LastRecoveredSlot), Self);
+        _log.Info("{0} leads with ballot {1} from slot {2}", _context.Self, slots.Ballot, slots.Decided + 1);
+        _context.Observer.Led(_context.Self, "", slots.Ballot);
+        KnownLeader.OnElected(slots);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
         _leadership.Fill();
-        OnTick(_leadership);
+        OnTick();
     }
 
-    private void OnTick(Leadership leadership)
+    // Other ballots. Election.Observe ensures that this replica's next ballot is above the given one.
+
+    /// <summary>An acceptor has rejected a request, because it has promised a higher ballot.</summary>
+    private void OnReject(Reject reject)
     {
-        _context.Role(KernelRoles.Detector).Tell(new StartHeartbeats(leadership.Ballot), Self);
-        leadership.SendCommit(toPeers: true);
-        leadership.Retransmit(_election.RetransmitTimeout);
-    }
-
-    private void OnAccepted(Accepted accepted)
-    {
-        var member = _context.Quorums.IndexOf(accepted.From);
-        if (member < 0)
+        // Only the sender must be a member. Its promise holds even if the owner of that ballot has left since.
+        if (FindMember(reject.From) is null)
         {
-            _counters.Refused.Add();
-        }
-        else if (_leadership?.Ballot == accepted.Ballot && _leadership.OnAccepted(accepted.Slot, member))
-        {
-            _consecutiveLosses = 0;
-        }
-    }
-
-    /// <summary>Counts the message as refused if its sender is not a member.</summary>
-    private bool CheckMember(ReplicaId from)
-    {
-        var isMember = _context.Quorums.IndexOf(from) >= 0;
-        if (!isMember)
-        {
-            _counters.Refused.Add();
-        }
-
-        return isMember;
-    }
-
-    private void OnLeaderHeard(Ballot ballot)
-    {
-        _election.Observe(ballot);
-        if (ballot < _election.OwnBallot)
-        {
-            if (_leadership is null)
-            {
-                _fallbackLeader = ballot;
-            }
-
             return;
         }
 
-        AnnounceLeader(ballot);
-        _election.StepDown(lost: false);
-    }
-
-    private void OnReject(Reject reject)
-    {
-        // The ballot's owner may have left since. The promise still holds, so only a higher ballot gets that vote.
-        if (_context.Quorums.IndexOf(reject.From) < 0 || reject.Promised.Counter >= Ballot.LargestCounter)
+        if (reject.Promised.Counter >= Ballot.LargestCounter)
         {
+            // No ballot would be left for another election.
             _counters.Refused.Add();
         }
-        else if (reject.Ballot == _election.OwnBallot)
+        else if (reject.Ballot == Election.OwnBallot)
         {
-            _election.OnRejected(reject.Promised);
+            Election.OnRejected(reject.Promised);
         }
         else
         {
-            _election.Observe(reject.Promised);
+            Election.Observe(reject.Promised);
         }
     }
 
     /// <summary>The local acceptor has promised another replica's ballot.</summary>
-    private void OnHigherBallot(Ballot ballot)
+    private void OnBallotRaised(Ballot ballot)
     {
         Promised = Ballot.Max(Promised, ballot);
-        if (ballot > _election.OwnBallot)
+        if (Election.OwnBallot is { } own && ballot > own)
         {
-            _election.StepDown(lost: false);
+            Election.StepDown(lost: false);
         }
-        else if (_election.State == ElectionState.Follower)
+        else if (Election.State == ElectionState.Follower)
         {
+            // The election timeout restarts, so that the other candidate has time to win.
             _context.Role(KernelRoles.Detector).Tell(GiveWay.Instance, Self);
         }
 
-        if (ballot > _leaderBallot)
+        KnownLeader.OnPromised(ballot);
+    }
+
+    /// <summary>The detector has heard the heartbeat of another leader.</summary>
+    private void OnLeaderHeard(Ballot ballot)
+    {
+        Election.Observe(ballot);
+        if (Election.OwnBallot is { } own && ballot < own)
         {
-            // The former leader has lost this acceptor, and the next one will announce itself.
-            AnnounceLeader(Ballot.Zero);
-            if (ballot > _fallbackLeader)
-            {
-                _fallbackLeader = Ballot.Zero;
-            }
+            KnownLeader.OnLowerLeaderHeard(ballot);
+        }
+        else
+        {
+            KnownLeader.Announce(ballot);
+            Election.StepDown(lost: false);
         }
     }
 
+    /// <summary>This replica was a candidate or the leader, and is a follower now.</summary>
     public void OnSteppedDown()
     {
         var ended = _leadership;
         _leadership = null;
-        _consecutiveLosses++;
         Timers.CancelAll();
-        if (_fallbackLeader > _leaderBallot)
-        {
-            // The other replicas kept following it, so it still leads.
-            AnnounceLeader(_fallbackLeader);
-        }
-
-        _fallbackLeader = Ballot.Zero;
-        if (ended is not null)
-        {
-            if (_leaderBallot.Owner == _self)
-            {
-                AnnounceLeader(Ballot.Zero);
-            }
-
-            _context.Role(PaxosRoles.Reader).Tell(new LeadershipLost(KnownLeader), Self);
-        }
-
-        if (_options.IsEphemeralLeader)
-        {
-            // Clients wait for what was in flight. If it is decided already, the duplicate has no effect.
-            ended?.Requeue();
-            CampaignIfEphemeral();
-        }
-        else
-        {
-            RefuseWaiting();
-        }
+        KnownLeader.OnSteppedDown(wasLeader: ended is not null);
+        ReleaseRequests(ended);
     }
 
-    private ReplicaId? KnownLeader => _leaderBallot.IsZero ? null : _leaderBallot.Owner;
+    /// <summary>Returns the queued requests after a step-down, so that they are retried at the next leader.</summary>
+    /// <param name="ended">Null if this replica was only a candidate.</param>
+    protected virtual void ReleaseRequests(Leadership? ended) => Requests.RefuseAll();
 
-    /// <summary>An ephemeral leader forwards its requests only while it installs a snapshot.</summary>
-    private bool LeadsOnDemand => _options.IsEphemeralLeader && !_election.IsInstalling;
-
-    private bool WantsToLead => LeadsOnDemand && !_waiting.IsEmpty && _election.State == ElectionState.Follower;
-
-    private void AnnounceLeader(Ballot ballot)
+    /// <summary>Returns the sender's index among the members. For any other sender, it counts a refusal.</summary>
+    private int? FindMember(ReplicaId sender)
     {
-        _leaderBallot = ballot;
-
-        var leader = LeadsOnDemand ? _self : KnownLeader;
-        _context.Role(KernelRoles.Gateway).Tell(new LeaderChanged(leader, ballot), Self);
-        if (_leadership is null)
+        var member = _context.Quorums.IndexOf(sender);
+        if (member < 0)
         {
-            _context.Role(PaxosRoles.Reader).Tell(new LeadershipLost(KnownLeader), Self);
-        }
-    }
-
-    private void OnPropose(Batch batch)
-    {
-        if (!_election.IsCandidateOrLeader && !LeadsOnDemand)
-        {
-            Refuse(batch, RefusalReason.NoLeader);
-            return;
+            _counters.Refused.Add();
+            return null;
         }
 
-        if (!_waiting.TryAdd(batch, Now))
-        {
-            Refuse(batch, RefusalReason.Overloaded);
-            return;
-        }
-
-        if (_leadership is not null)
-        {
-            _flusher.Queue();
-        }
-        else
-        {
-            CampaignIfEphemeral();
-        }
-    }
-
-    private void RefuseWaiting()
-    {
-        while (!_waiting.IsEmpty)
-        {
-            Refuse(_waiting.Take(), RefusalReason.NoLeader);
-        }
-    }
-
-    private void Refuse(Batch batch, RefusalReason reason)
-    {
-        _counters.RefusedCommands.Add(batch.Count);
-        _context.Role(KernelRoles.Gateway).Tell(new ProposalRefused(batch, reason, KnownLeader), Self);
+        return member;
     }
 
     protected override RoleStatus Status() => StatusOf(PaxosRoles.Leader,
-        ("state", _election.State switch
+        ("state", Election.State switch
         {
             ElectionState.Starting => "starting",
             ElectionState.Follower => "following",
             ElectionState.Candidate => "phase 1",
             _ => "leading",
         }),
-        ("ballot", _election.OwnBallot ?? _leaderBallot),
-        ("leader", KnownLeader?.ToString() ?? "none"),
+        ("ballot", Election.OwnBallot ?? KnownLeader.Ballot),
+        ("leader", KnownLeader.Id?.ToString() ?? "none"),
         ("decided", (object?)_leadership?.Slots.Decided ?? "-"),
         ("pipeline", _leadership?.InFlight ?? 0),
-        ("waiting", _waiting.Commands),
+        ("waiting", Requests.Waiting.Commands),
         ("proposed", _counters.Slots),
         ("reads", _counters.Reads),
         ("commands", _counters.Commands),
@@ -510,9 +391,4 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         ("resent", _counters.Resent),
         ("refused_commands", _counters.RefusedCommands),
         ("refused", _counters.Refused));
-
-    private sealed record BackOffEnded : INoSerializationVerificationNeeded
-    {
-        public static readonly BackOffEnded Instance = new();
-    }
 }

@@ -50,6 +50,9 @@ internal sealed class Leadership(
     /// <summary>The slots and read rounds in flight.</summary>
     public int InFlight => slots.Open + _reads.Count;
 
+    /// <summary>Whether a slot was decided in this ballot.</summary>
+    public bool HasDecided { get; private set; }
+
     /// <summary>The members that have acknowledged a recent heartbeat.</summary>
     public VoteSet Contact { get; set; }
 
@@ -81,15 +84,15 @@ internal sealed class Leadership(
     }
 
     /// <summary>Counts a vote of this ballot.</summary>
-    /// <returns>Whether a slot was decided.</returns>
-    public bool OnAccepted(long votedSlot, int member)
+    public void OnAccepted(long votedSlot, int member)
     {
         _votedAt[member] = clock.MonotonicClock;
         if (!slots.Vote(votedSlot, member))
         {
-            return false;
+            return;
         }
 
+        HasDecided = true;
         while (slots.TakeDecided(out var slot, out var batch, out var clientBatch))
         {
             _decided.Add(new Learn(slot, Ballot, batch, clientBatch));
@@ -114,7 +117,6 @@ internal sealed class Leadership(
         }
 
         _decided.Clear();
-        return true;
     }
 
     /// <summary>
