@@ -33,6 +33,7 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
         Fetcher = new LogFetcher(context, options, host, Applied, Snapshots.Store, () => Installer!.EndDownload());
         Executor = new LogExecutor(context, options, host, Applied, Repair, Snapshots, Fetcher, Unanswered);
         Installer = new SnapshotInstaller(context, host, Applied, Repair, Snapshots, Fetcher, Executor, Refused);
+        CatchUp = new LogCatchUp(context, Fetcher, Executor, Installer, Snapshots, Refused);
     }
 
     public RoleCounter Refused { get; }
@@ -50,6 +51,8 @@ internal sealed class LearnerComponents : IRepairedLearner, IDisposable
     public LogExecutor Executor { get; }
 
     public SnapshotInstaller Installer { get; }
+
+    public LogCatchUp CatchUp { get; }
 
     public long Executed => Applied.Slot;
 

@@ -7,7 +7,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Logs;
 
 /// <summary>
-/// Restores and writes the snapshots of a learner, and tells the proposer when the state cannot serve requests.
+/// Restores and writes the snapshots of a learner, and sends them to lagging peers. It also tells the proposer when the
+/// state cannot serve requests.
 /// </summary>
 internal sealed class LearnerSnapshots : IDisposable
 {
@@ -114,18 +115,23 @@ internal sealed class LearnerSnapshots : IDisposable
         }
     }
 
-    public void OnRetry(RetryDue retry)
+    public void Receive(ILogSnapshotMessage message)
     {
-        // A snapshot has succeeded since the timer was started.
-        if (retry.DurableSlot != Store.DurableSlot)
+        switch (message)
         {
-            return;
-        }
-
-        var isNeeded = _applied.Slot > Store.DurableSlot && !Store.IsWriting;
-        if (isNeeded && MayWrite && !HasLostState)
-        {
-            WriteWhenItFits();
+            case SnapshotRequest when _repair.IsOutvoted:
+                // The snapshot may be wrong. Without an answer, the peer asks another replica.
+                break;
+            case SnapshotRequest request:
+                Store.Answer(request);
+                break;
+            case LogAsked asked:
+                // A peer is fetching the log from this slot on.
+                Store.RetainFor(asked.FirstSlot);
+                break;
+            case RetryDue retry:
+                OnRetry(retry);
+                break;
         }
     }
 
@@ -190,6 +196,21 @@ internal sealed class LearnerSnapshots : IDisposable
     }
 
     public void Dispose() => Store.Dispose();
+
+    private void OnRetry(RetryDue retry)
+    {
+        // A snapshot has succeeded since the timer was started.
+        if (retry.DurableSlot != Store.DurableSlot)
+        {
+            return;
+        }
+
+        var isNeeded = _applied.Slot > Store.DurableSlot && !Store.IsWriting;
+        if (isNeeded && MayWrite && !HasLostState)
+        {
+            WriteWhenItFits();
+        }
+    }
 
     private void WriteWhenItFits()
     {
@@ -266,5 +287,5 @@ internal sealed class LearnerSnapshots : IDisposable
     }
 
     /// <summary>A snapshot is due, unless one after this slot has become durable meanwhile.</summary>
-    internal sealed record RetryDue(long DurableSlot) : INoSerializationVerificationNeeded;
+    internal sealed record RetryDue(long DurableSlot) : ILogSnapshotMessage, INoSerializationVerificationNeeded;
 }

@@ -101,7 +101,7 @@ internal sealed class LogFetcher(
     }
 }
 
-internal sealed record CatchUpTimeout : INoSerializationVerificationNeeded
+internal sealed record CatchUpTimeout : ILogCatchUpMessage, INoSerializationVerificationNeeded
 {
     public static readonly CatchUpTimeout Instance = new();
 }

@@ -2,6 +2,12 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Logs;
 
+/// <summary>A message for a learner that fetches entries or a snapshot (<see cref="LogCatchUp"/>).</summary>
+internal interface ILogCatchUpMessage;
+
+/// <summary>A message about a learner's own snapshots (<see cref="LearnerSnapshots"/>).</summary>
+internal interface ILogSnapshotMessage;
+
 /// <summary>Learner → keeper of a peer: requests the decided entries from this slot on.</summary>
 internal sealed record CatchUp(ReplicaId From, long FirstSlot) : IWireMessage
 {
@@ -14,7 +20,7 @@ internal sealed record CatchUp(ReplicaId From, long FirstSlot) : IWireMessage
 /// <param name="Decided">The sender knows that every slot up to this one is decided.</param>
 /// <param name="Entries">Consecutive entries, from the requested slot or the end of the previous chunk.</param>
 internal sealed record CatchUpEntries(ReplicaId From, long Truncated, long Decided, IReadOnlyList<LogEntry> Entries)
-    : IWireMessage
+    : IWireMessage, ILogCatchUpMessage
 {
     /// <summary>Another chunk follows without being asked for.</summary>
     public bool HasMore { get; init; }
@@ -24,7 +30,7 @@ internal sealed record CatchUpEntries(ReplicaId From, long Truncated, long Decid
 
 /// <summary>Learner → learner of a peer: requests the chunk of a snapshot at this byte offset.</summary>
 /// <param name="Slot">The slot of the snapshot; 0 for the newest.</param>
-internal sealed record SnapshotRequest(ReplicaId From, long Slot, long Offset) : IWireMessage;
+internal sealed record SnapshotRequest(ReplicaId From, long Slot, long Offset) : IWireMessage, ILogSnapshotMessage;
 
 /// <summary>
 /// A chunk of the snapshot that covers every slot up to <paramref name="Slot"/>. A sender that lacks the requested
@@ -34,7 +40,7 @@ internal sealed record SnapshotRequest(ReplicaId From, long Slot, long Offset) :
 /// <param name="Hash">SHA-256 of the whole snapshot.</param>
 internal sealed record SnapshotChunk(
     ReplicaId From, long Slot, Ballot Ballot, long Offset, long Length, ReadOnlyMemory<byte> Hash,
-    ReadOnlyMemory<byte> Bytes) : IWireMessage
+    ReadOnlyMemory<byte> Bytes) : IWireMessage, ILogCatchUpMessage
 {
     public int SizeHint => 128 + Bytes.Length;
 }

@@ -54,7 +54,7 @@ internal sealed record LearnStored(long First, long Last, ReplicaId? Asked) : IN
 /// Any role → learner: <paramref name="Peer"/> reports that the slots up to this one are decided, but this replica
 /// lacks their entries. The learner fetches them.
 /// </summary>
-internal sealed record CommitSeen(long Slot, ReplicaId Peer) : INoSerializationVerificationNeeded;
+internal sealed record CommitSeen(long Slot, ReplicaId Peer) : ILogCatchUpMessage, INoSerializationVerificationNeeded;
 
 /// <summary>Learner → keeper: decided entries that were fetched from a peer, and must be stored.</summary>
 /// <param name="Entries">Consecutive entries, from the first slot that the learner lacked.</param>
@@ -65,7 +65,7 @@ internal sealed record Learned(IReadOnlyList<LogEntry> Entries) : INoSerializati
 /// bytes.
 /// </summary>
 /// <param name="Bytes">The size of the confirmed entries.</param>
-internal sealed record LearnedKept(long Bytes) : INoSerializationVerificationNeeded;
+internal sealed record LearnedKept(long Bytes) : ILogCatchUpMessage, INoSerializationVerificationNeeded;
 
 /// <summary>Learner → keeper: a durable snapshot covers this slot, so the log may be truncated up to it.</summary>
 /// <param name="Ballot">The ballot of the entry in that slot.</param>
@@ -79,7 +79,7 @@ internal sealed record SnapshotDurable(long Slot, Ballot Ballot = default) : INo
 /// Keeper → learner: a peer is fetching the log from this slot on. The snapshot that it has downloaded must be
 /// retained, and with it the entries that follow.
 /// </summary>
-internal sealed record LogAsked(long FirstSlot) : INoSerializationVerificationNeeded;
+internal sealed record LogAsked(long FirstSlot) : ILogSnapshotMessage, INoSerializationVerificationNeeded;
 
 /// <summary>Keeper → learner: the log up to this slot is decided but unreadable, so a snapshot must cover it.</summary>
 internal sealed record LogLost(long Slot, string Cause) : INoSerializationVerificationNeeded
