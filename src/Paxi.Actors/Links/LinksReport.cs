@@ -1,5 +1,7 @@
 using System.Globalization;
+using Akka.Actor;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Links;
 
@@ -32,6 +34,15 @@ internal sealed class LinksReport(LocalReplica local, PeerLinks peers, LinkCount
             new($"queued.{link.Peer}", link.UnsentBytes.ToString(CultureInfo.InvariantCulture)),
         ]),
     ]);
+
+    /// <summary>If the gateway runs, the report goes through it, so that it can add its own figures.</summary>
+    public void SendTraffic(IActorRef asker)
+    {
+        var now = local.Now;
+        var links = peers.All.Select(
+            link => new LinkTraffic(link.Peer, link.Sent, link.Dropped, link.DelayAt(now), link.LossAt(now)));
+        (local.Roles?.Role(KernelRoles.Gateway) ?? asker).Tell(new TrafficReport([.. links], null), asker);
+    }
 
     private IEnumerable<ReplicaId> MismatchedVoters(TimeSpan now) =>
         local.Voters.Where(

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Divergence;
@@ -17,11 +16,13 @@ namespace Paxi.Actors.Links;
 /// </summary>
 internal sealed class PeerLocator
 {
-    public static readonly TimeSpan SearchInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_searchInterval = TimeSpan.FromSeconds(1);
 
+    private readonly LocalReplica _local;
     private readonly ReplicaId _self;
     private readonly AkkaTransport _transport;
     private readonly IActorContext _context;
+    private readonly ITimerScheduler _timers;
     private readonly ILoggingAdapter _log;
     private readonly Func<ReplicaId, IWireMessage[], EnvelopeStamp, Envelope?> _pack;
     private DivergenceGuard? _guard;
@@ -31,10 +32,16 @@ internal sealed class PeerLocator
     /// <param name="context">The context of the links actor.</param>
     /// <param name="pack">Builds an envelope for a peer. It returns null if an injected fault drops it.</param>
     public PeerLocator(
-        ReplicaId self, AkkaTransport transport, IActorContext context,
+        LocalReplica local, AkkaTransport transport, IActorContext context, ITimerScheduler timers,
         Func<ReplicaId, IWireMessage[], EnvelopeStamp, Envelope?> pack)
     {
-        (_self, _transport, _context, _log, _pack) = (self, transport, context, context.GetLogger(), pack);
+        _local = local;
+        _self = local.Self;
+        _transport = transport;
+        _context = context;
+        _timers = timers;
+        _log = context.GetLogger();
+        _pack = pack;
         Addresses = new PeerAddresses(transport.Find, Move, id => _guard?.PositionOf(id));
     }
 
@@ -48,8 +55,29 @@ internal sealed class PeerLocator
 
     public void Start(DivergenceGuard guard, Epoch? stored, TimeSpan timeout)
     {
-        (_guard, _stored) = (guard, stored);
+        _guard = guard;
+        _stored = stored;
         Addresses.SetEpoch(stored, timeout, Now);
+        if (!_timers.IsTimerActive(SearchDue.Instance))
+        {
+            _timers.StartPeriodicTimer(SearchDue.Instance, SearchDue.Instance, s_searchInterval);
+        }
+    }
+
+    public void Receive(IPeerAddressMessage message)
+    {
+        switch (message)
+        {
+            case SearchDue:
+                Search();
+                break;
+            case AddressSuggested suggested:
+                Addresses.Suggest(suggested.Id, suggested.Address);
+                break;
+            case SecondProcessRefused refused:
+                OnRefused(refused);
+                break;
+        }
     }
 
     public Address? Find(ReplicaId id) => _transport.Find(id);
@@ -58,36 +86,6 @@ internal sealed class PeerLocator
 
     /// <summary>Each second process with a peer's ID, as <c>ID=ADDRESS</c>.</summary>
     public string[] Duplicates() => [.. Addresses.Duplicates(Now).Select(static one => $"{one.Id}={one.Address}")];
-
-    public void OnRefused(SecondProcessRefused refused)
-    {
-        foreach (var id in _transport.ReplicasAt(refused.Name))
-        {
-            Addresses.NoteDuplicate(id, _transport.Find(id)!.WithHost(refused.Source), isCertain: true, Now);
-        }
-    }
-
-    /// <summary>Probes the silent voters at all their addresses, and asks for further candidates.</summary>
-    public void Search(ImmutableArray<ReplicaId> voters)
-    {
-        var silent = voters.Where(voter => voter != _self && Addresses.IsSilent(voter, Now)).ToList();
-        if (silent.Count > 0)
-        {
-            silent.ForEach(Probe);
-            _context.System.EventStream.Publish(new PeersMissing(_context.Self));
-        }
-
-        var duplicates = Addresses.Duplicates(Now).ToArray();
-        foreach (var (id, address) in duplicates.Except(_loggedDuplicates))
-        {
-            _log.Warning(
-                "{0} ignores a second process with the ID {1} at {2}. Stop it, and disable its service. "
-                + "If it is the successor, stop the old process instead, and check DNS.",
-                _self, id, address);
-        }
-
-        _loggedDuplicates = duplicates;
-    }
 
     /// <summary>
     /// Returns whether the envelope goes on to the other checks. If it comes from a second process with a peer's ID,
@@ -133,6 +131,36 @@ internal sealed class PeerLocator
         return origin == SenderProcess.Peer;
     }
 
+    private void OnRefused(SecondProcessRefused refused)
+    {
+        foreach (var id in _transport.ReplicasAt(refused.Name))
+        {
+            Addresses.NoteDuplicate(id, _transport.Find(id)!.WithHost(refused.Source), isCertain: true, Now);
+        }
+    }
+
+    /// <summary>Probes the silent voters at all their addresses, and asks for further candidates.</summary>
+    private void Search()
+    {
+        var silent = _local.Voters.Where(voter => voter != _self && Addresses.IsSilent(voter, Now)).ToList();
+        if (silent.Count > 0)
+        {
+            silent.ForEach(Probe);
+            _context.System.EventStream.Publish(new PeersMissing(_context.Self));
+        }
+
+        var duplicates = Addresses.Duplicates(Now).ToArray();
+        foreach (var (id, address) in duplicates.Except(_loggedDuplicates))
+        {
+            _log.Warning(
+                "{0} ignores a second process with the ID {1} at {2}. Stop it, and disable its service. "
+                + "If it is the successor, stop the old process instead, and check DNS.",
+                _self, id, address);
+        }
+
+        _loggedDuplicates = duplicates;
+    }
+
     /// <summary>The envelopes have no epoch, so no receiver takes them as proof of a working link.</summary>
     private void Probe(ReplicaId id)
     {
@@ -159,6 +187,11 @@ internal sealed class PeerLocator
         _transport.Move(id, address);
         _context.System.EventStream.Publish(new PeerMoved(id, address));
     }
+
+    private sealed record SearchDue : IPeerAddressMessage
+    {
+        public static readonly SearchDue Instance = new();
+    }
 }
 
 /// <summary>Published when the links have changed the address of a peer.</summary>
@@ -168,4 +201,4 @@ internal sealed record PeerMoved(ReplicaId Id, Address Address) : INoSerializati
 internal sealed record PeersMissing(IActorRef Links) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the links of a candidate for the address of a peer.</summary>
-internal sealed record AddressSuggested(ReplicaId Id, Address Address) : INoSerializationVerificationNeeded;
+internal sealed record AddressSuggested(ReplicaId Id, Address Address) : IPeerAddressMessage;

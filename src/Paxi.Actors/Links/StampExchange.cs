@@ -6,6 +6,9 @@ using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Links;
 
+/// <summary>A timer of <see cref="StampExchange"/>.</summary>
+internal interface IStampTimer : INoSerializationVerificationNeeded;
+
 /// <summary>
 /// Checks the stamps of incoming envelopes, and sends stamps when no message would carry them in time. An
 /// <see cref="EnvelopeStamp"/> is a header that describes the sender's journal and logs. <see cref="DivergenceGuard"/>
@@ -68,6 +71,19 @@ internal sealed class StampExchange(
         return accepts;
     }
 
+    public void Receive(IStampTimer timer)
+    {
+        switch (timer)
+        {
+            case KeepalivesDue:
+                SendKeepalives(toAll: false);
+                break;
+            case StampsDue:
+                RequestStamps();
+                break;
+        }
+    }
+
     /// <summary>Schedules <see cref="RequestStamps"/> if the guard needs to hear from the voters.</summary>
     public void ScheduleRequests()
     {
@@ -75,17 +91,6 @@ internal sealed class StampExchange(
         {
             timers.StartSingleTimer(StampsDue.Instance, StampsDue.Instance, DivergenceGuard.Interval);
         }
-    }
-
-    public void RequestStamps()
-    {
-        var now = local.Now;
-        foreach (var peer in local.Guard!.ToAsk.Where(peers.Contains).ToList())
-        {
-            outgoing.Send(peers[peer], now, local.Guard.StampFor(peer, now, isUrgent: true, asks: true));
-        }
-
-        ScheduleRequests();
     }
 
     public void StartKeepalives()
@@ -98,7 +103,18 @@ internal sealed class StampExchange(
         }
     }
 
-    public void SendKeepalives(bool toAll)
+    private void RequestStamps()
+    {
+        var now = local.Now;
+        foreach (var peer in local.Guard!.ToAsk.Where(peers.Contains).ToList())
+        {
+            outgoing.Send(peers[peer], now, local.Guard.StampFor(peer, now, isUrgent: true, asks: true));
+        }
+
+        ScheduleRequests();
+    }
+
+    private void SendKeepalives(bool toAll)
     {
         if (!local.HasRoles || local.Contacts is null || local.Guard is null)
         {
@@ -157,12 +173,12 @@ internal sealed class StampExchange(
         link.TagConflict = conflict;
     }
 
-    internal sealed record StampsDue : INoSerializationVerificationNeeded
+    private sealed record StampsDue : IStampTimer
     {
         public static readonly StampsDue Instance = new();
     }
 
-    internal sealed record KeepalivesDue : INoSerializationVerificationNeeded
+    private sealed record KeepalivesDue : IStampTimer
     {
         public static readonly KeepalivesDue Instance = new();
     }

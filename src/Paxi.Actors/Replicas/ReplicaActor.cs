@@ -443,7 +443,8 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private void OnVoteDenied(VoteDenied denied)
     {
-        LinksActor.SetFormerCluster(Context.System, denied.FormerCluster);
+        // The system's client may still use the cluster in which this replica has lost its journal.
+        ClusterIds.Find(Context.System)?.SetFormer(denied.FormerCluster);
         switch (_phase)
         {
             case Running running:

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.Links;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Telemetry;
@@ -51,4 +52,5 @@ internal sealed record ClientTraffic(TimeSpan Since, long Answered, long Refused
 /// <param name="Peer">The peer whose link faults apply.</param>
 /// <param name="Recipient">An actor of that peer.</param>
 /// <param name="Message">A small message that Akka.Remote can serialize.</param>
-internal sealed record LinkProbe(ReplicaId Peer, IActorRef Recipient, object Message) : INoSerializationVerificationNeeded;
+internal sealed record LinkProbe(ReplicaId Peer, IActorRef Recipient, object Message)
+    : IFaultMessage, INoSerializationVerificationNeeded;

@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Links;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.EPaxos;
@@ -59,7 +59,7 @@ internal sealed class Fetcher(
         }
 
         var commits = new List<Commit>();
-        var room = Math.Min(MaxChunks * options.Snapshots.ChunkBytes, LinksActor.MaxEnvelopeBytes);
+        var room = Math.Min(MaxChunks * options.Snapshots.ChunkBytes, FrameSize.EnvelopeBytes);
         while (next.TryPeek(out var state, out _) && ((room -= state.Size + state.Dependencies.Size) >= 0 || commits.Count == 0))
         {
             commits.Add(next.Dequeue().ToCommit(context.Self));

@@ -41,9 +41,12 @@ internal sealed class ArrivalMeter
     }
 }
 
+/// <summary>A report that the bytes from a peer arrive as fast as its link allows.</summary>
+internal interface ISaturationMessage : INoSerializationVerificationNeeded;
+
 /// <summary>Published on the event stream for each report of an <see cref="ArrivalMeter"/>.</summary>
 /// <param name="Peer">The name of the sender's address.</param>
-internal sealed record ConnectionSaturated(string Peer) : INoSerializationVerificationNeeded;
+internal sealed record ConnectionSaturated(string Peer) : ISaturationMessage;
 
 /// <summary>Tells the links actor, and then the gateway, that the link with a replica is saturated.</summary>
-internal sealed record LinkSaturated(ReplicaId Peer) : INoSerializationVerificationNeeded;
+internal sealed record LinkSaturated(ReplicaId Peer) : ISaturationMessage;

@@ -26,8 +26,11 @@ internal sealed record SlowFault(ReplicaId To, TimeSpan Delay, TimeSpan For) : F
 /// </summary>
 internal sealed record FlakyFault(ReplicaId To, double Probability, TimeSpan For) : Fault(For);
 
+/// <summary>A message that changes or uses the loss and delay that are injected into the links.</summary>
+internal interface IFaultMessage;
+
 /// <summary>Asks the replica to inject a fault; answered with <see cref="FaultInjected"/>.</summary>
-internal sealed record InjectFault(Fault Fault) : IAdminMessage;
+internal sealed record InjectFault(Fault Fault) : IAdminMessage, IFaultMessage;
 
 /// <summary>Confirms that the fault is in effect.</summary>
 internal sealed record FaultInjected(Fault Fault) : IControlMessage;

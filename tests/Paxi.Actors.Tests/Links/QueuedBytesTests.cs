@@ -22,7 +22,7 @@ public sealed class QueuedBytesTests() : Akka.TestKit.Xunit2.TestKit(Settings("p
     private const int PieceBytes = 512 << 10;
 
     /// <summary>The bound is looked at before an envelope is handed over.</summary>
-    private const long MostBytes = PeerLink.MaxBytes + (2 * LinksActor.MaxEnvelopeBytes);
+    private const long MostBytes = PeerLink.MaxBytes + (2 * FrameSize.EnvelopeBytes);
 
     private static readonly ReplicaId s_self = new(1, 1);
     private static readonly ReplicaId s_peer = new(1, 2);

@@ -78,7 +78,7 @@ public sealed class FrameTests : IDisposable
             Grouped(new Accept(s_from, s_ballot, long.MaxValue, long.MaxValue, Batch.NoOp)),
         })
         {
-            var count = LinksActor.MaxEnvelopeBytes / message.SizeHint;
+            var count = FrameSize.EnvelopeBytes / message.SizeHint;
             Fits(new Envelope(s_from, uint.MaxValue, [.. Enumerable.Repeat(message, count)]));
         }
     }

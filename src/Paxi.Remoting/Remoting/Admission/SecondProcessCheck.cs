@@ -225,7 +225,10 @@ internal sealed class SecondProcessCheck(
     }
 }
 
+/// <summary>A message that helps the links to find out at which address a peer runs.</summary>
+internal interface IPeerAddressMessage : INoSerializationVerificationNeeded;
+
 /// <summary>Published on the event stream for each connection that <see cref="SecondProcessCheck"/> refuses.</summary>
 /// <param name="Name">The <see cref="PeerInfo.NameOf"/> the address that the process announces.</param>
 /// <param name="Source">The IP address from which it connects.</param>
-internal sealed record SecondProcessRefused(string Name, string Source) : INoSerializationVerificationNeeded;
+internal sealed record SecondProcessRefused(string Name, string Source) : IPeerAddressMessage;
