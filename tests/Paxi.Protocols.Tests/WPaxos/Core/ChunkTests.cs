@@ -75,7 +75,7 @@ public sealed class ChunkTests : RoleSpec
         Assert.Equal(["y 1 2 3", "y 4", "y 5", "z 1"], slots);
     }
 
-    private const int ChunkBytes = ObjectVoter.ChunkBytes;
+    private const int ChunkBytes = AcceptorState.ChunkBytes;
 
     private static string Slots(IEnumerable<Proposal> votes) => string.Join(' ', votes.Select(static vote => vote.Place.Slot));
 

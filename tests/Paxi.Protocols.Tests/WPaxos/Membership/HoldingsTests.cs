@@ -31,7 +31,7 @@ public sealed class HoldingsTests() : RoleSpec("acceptor", protocol: WPaxosProto
         Assert.Equal(Objects, held.Select(static holding => holding.Object).Distinct().Count());
         Assert.All(held, static holding => Assert.Equal(Ballot(3, Second), holding.Ballot));
         Assert.Equal([1, 2, 3, 4, 5], held.SelectMany(static holding => holding.Votes).Select(static vote => vote.Place.Slot));
-        Assert.All(chunks, static chunk => Assert.True(chunk.SizeHint < ObjectVoter.ChunkBytes + 400_000));
+        Assert.All(chunks, static chunk => Assert.True(chunk.SizeHint < AcceptorState.ChunkBytes + 400_000));
         Assert.True(chunks.Count >= 4);
     }
 

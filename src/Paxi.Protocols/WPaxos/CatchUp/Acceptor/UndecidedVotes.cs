@@ -114,7 +114,7 @@ internal sealed class UndecidedVotes(
         table.Bytes - table.DecidedBytes >= options.SnapshotEveryBytes && Now - since > 8 * options.ElectionTimeout
         && row.TryGetVote(row.Last, out var vote) && vote.Ballot < row.Ballot;
 
-    internal sealed record CheckDue : INoSerializationVerificationNeeded
+    internal sealed record CheckDue : INoSerializationVerificationNeeded, ICatchUpMessage
     {
         public static readonly CheckDue Instance = new();
     }

@@ -27,9 +27,16 @@ internal sealed class AnnouncementCheck(ReplicaContext context)
             case Decided { Proposals: [var first, ..] } decided:
                 AddToChecksum(decided.From, first.Place);
                 break;
-            case Announced announced when context.Quorums.IndexOf(announced.From) is >= 0 and var member:
-                context.Role(WPaxosRoles.Peers).Tell(Check(ref _owners[member], announced), ActorRefs.NoSender);
-                break;
+        }
+    }
+
+    /// <summary>Compares the owner's checksum with the own one, and reports the result to the peers role.</summary>
+    public void OnAnnounced(Announced announced)
+    {
+        var member = context.Quorums.IndexOf(announced.From);
+        if (member >= 0)
+        {
+            context.Role(WPaxosRoles.Peers).Tell(Check(ref _owners[member], announced), ActorRefs.NoSender);
         }
     }
 

@@ -4,16 +4,16 @@ using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.Store;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The Paxos acceptor of every object. Its state is one <see cref="AcceptorRow"/> for each object, and it passes each
-/// message to the class that handles it. These are the steps in the life of a slot:
+/// The Paxos acceptor of every object. For each object, it keeps the highest ballot and the votes of the object's log.
+/// These are the steps in the life of a slot:
 /// <code>
 /// Prepare                ObjectVoter       promises the ballot, and reports the object's votes (phase 1b)
 /// Accepts                ObjectVoter       stores a vote, unless a higher ballot is promised (phase 2b)
+/// Persisted              ObjectVoter       answers, because the promise or the vote is durable now
 /// DecidedUpTo, Decided   DecisionTracker   passes the decided proposals to the learner
 /// Checkpointed           AcceptorStorage   deletes the votes that the object's durable state covers
 /// </code>
@@ -21,47 +21,41 @@ namespace Paxi.Protocols.WPaxos;
 internal sealed class AcceptorActor : RoleActor
 {
     private readonly ReplicaContext _context;
-    private readonly AcceptorTable _table;
-    private readonly AcceptorStorage _storage;
+    private readonly AcceptorState _state;
     private readonly ObjectVoter _voter;
     private readonly DecisionTracker _decisions;
     private readonly VoteLimit _limit;
-    private readonly ReadConfirmer _reads;
-    private readonly VoteAdopter _adopter;
-    private readonly UndecidedVotes _undecided;
-    private readonly TableReader _reader;
+
+    // The acceptor's part in each addition to the paper.
+    private readonly AcceptorReads _reads;
+    private readonly AcceptorStorage _storage;
+    private readonly AcceptorCatchUp _catchUp;
     private readonly AcceptorSweep _sweep;
-    private readonly AnnouncementCheck _announcements;
-
-    /// <summary>The number of rounds from each replica, by which a backup detects one that is writing.</summary>
-    private readonly Dictionary<ReplicaId, long> _rounds;
-
-    /// <summary>Null if the cluster has no leases.</summary>
-    private readonly GrantedLeases? _leases;
-    private long _invalidCount;
+    private readonly AcceptorMembership _membership;
 
     public AcceptorActor(ReplicaContext context, WPaxosOptions options)
     {
         _context = context;
-        var (clock, log) = (Context.System.Clock(), Context.GetLogger());
+        var clock = Context.System.Clock();
+        var log = Context.GetLogger();
+
+        // The roles restart for each epoch, and the last acceptor may have left its state in memory.
         var retained = RetainedTables.Find<RetainedAcceptor>(context);
-        _table = retained?.Table ?? new AcceptorTable();
-        _rounds = retained?.Rounds ?? [];
-        _announcements = new AnnouncementCheck(context);
-        _undecided = new UndecidedVotes(context, options, _table, this, clock);
-        _reader = new TableReader(context, _table);
-        _leases = options.HasLeasesIn(context) ? new GrantedLeases(context, options.LeaseDuration, Now) : null;
-        _leases = RetainedTables.QuorumsRemain(context) ? retained?.Leases ?? _leases : _leases;
-        _sweep = new AcceptorSweep(context, _table, _leases);
-        var votes = new VoteLog(context, options, _table, this);
-        _storage = new AcceptorStorage(context, _table, votes, _undecided, _leases, Self);
-        _limit = new VoteLimit(context, options, _table, clock, log);
-        _voter = new ObjectVoter(
-            context, _table, _storage, _limit, _sweep.Frozen, () => _leases?.HoldersAt(Now) ?? default, log);
-        _decisions = new DecisionTracker(context, _table, _storage, Self);
-        _reads = new ReadConfirmer(context, _table, _storage, _sweep.Frozen, hasLeases: _leases is not null, Self);
-        _adopter = new VoteAdopter(_table, _storage);
-        context.CountTowardsQuota(() => _table.UndecidedRowBytes);
+        var table = retained?.Table ?? new AcceptorTable();
+        var leases = GrantedLeases.Open(context, options, retained?.Leases, Now);
+        _catchUp = new AcceptorCatchUp(context, options, table, this, clock, Self);
+        _storage = new AcceptorStorage(context, options, table, _catchUp.Undecided, this, Self);
+        _state = new AcceptorState(context, table, _storage, _catchUp.Undecided, leases, Self);
+        _sweep = new AcceptorSweep(context, table, _storage, leases);
+        _reads = new AcceptorReads(context, _state, _sweep.Frozen, leases, clock, Self)
+        {
+            Rounds = retained?.Rounds ?? [],
+        };
+        _membership = new AcceptorMembership(context, _state, _storage, _sweep, Self);
+        _limit = new VoteLimit(context, options, table, clock, log);
+        _voter = new ObjectVoter(context, _state, _storage, _limit, _sweep.Frozen, log);
+        _decisions = new DecisionTracker(context, _state, Self);
+        context.CountTowardsQuota(() => table.UndecidedRowBytes);
     }
 
     protected override void PreStart() => _storage.Load(RetainedTables.Take<RetainedAcceptor>(_context)?.VoteDeletions);
@@ -73,34 +67,25 @@ internal sealed class AcceptorActor : RoleActor
             _storage.CutLog();
         }
 
-        RetainedTables.Keep(_context, new RetainedAcceptor(_table, _leases, _rounds));
+        RetainedTables.Keep(_context, new RetainedAcceptor(_state.Table, _reads.Leases, _reads.Rounds));
     }
 
     protected override void OnReceive(object message)
     {
-        OnPaxosMessage(message);
-        _announcements.Observe(message);
+        Handle(message);
+
+        // Several kinds of messages announce decisions. The catch-up sees them all, to detect one that was lost.
+        _catchUp.Announcements.Observe(message);
         _limit.RequestCheckpointIfDue(Self);
     }
 
-    private void OnPaxosMessage(object message)
+    private void Handle(object message)
     {
         switch (message)
         {
-            case Prepare prepare when _sweep.Frozen.Contains(prepare.Object):
-                // A sweep is erasing the key, so it must not get a new owner.
-                break;
-            case Prepare prepare when IsMember(prepare.From) && Validation.IsValid(prepare):
-                _voter.OnPrepare(prepare);
-                break;
-            case Accepts accepts when IsMember(accepts.From) && Validation.IsValid(accepts):
-                _rounds[accepts.From] = _rounds.GetValueOrDefault(accepts.From) + 1;
-                _voter.OnAccepts(accepts);
-                if (accepts.Decided.Count > 0)
-                {
-                    _decisions.OnDecidedUpTo(accepts.From, accepts.Decided);
-                }
-
+            // Phase 2, and the decisions.
+            case Accepts accepts:
+                OnAccepts(accepts);
                 break;
             case Persisted persisted:
                 OnPersisted(persisted.Token);
@@ -108,25 +93,61 @@ internal sealed class AcceptorActor : RoleActor
             case DecidedHere decided:
                 _decisions.OnDecidedHere(decided.Places);
                 break;
-            case DecidedUpTo upTo when IsMember(upTo.From):
-                _decisions.OnDecidedUpTo(upTo.From, upTo.Places);
+            case DecidedUpTo upTo:
+                _decisions.OnDecidedUpTo(upTo);
                 break;
-            case Decided decided when IsMember(decided.From):
+            case Decided decided:
                 _decisions.OnDecided(decided);
                 break;
-            case Checkpointed checkpointed:
-                _storage.OnCheckpointed(checkpointed.Places);
-                break;
+
+            // Phase 1. A local owner actor first asks for the highest ballot, so that it can choose a higher one.
             case ObjectQuery query:
-                var known = _table.Find(query.Object);
+                var known = _state.Table.Find(query.Object);
                 Sender.Tell(new ObjectKnown(query.Object, known.Ballot, known.Decided));
                 break;
+            case Prepare prepare:
+                _voter.OnPrepare(prepare);
+                break;
+
+            // The additions to the paper. A KeysQuery is a read of many keys, for a scan or a backup.
+            case IReadMessage or KeysQuery:
+                _reads.Receive(message, Sender);
+                break;
+            case IStorageMessage storage:
+                _storage.Receive(storage);
+                break;
+            case ICatchUpMessage catchUp:
+                _catchUp.Receive(catchUp);
+                break;
+            case ISweepMessage sweep:
+                _sweep.Receive(sweep);
+                break;
+            case IMembershipMessage membership:
+                _membership.Receive(membership);
+                break;
             default:
-                OnOtherMessage(message);
+                Unhandled(message);
                 break;
         }
     }
 
+    /// <summary>A round of proposals, which may also announce the decisions of the sender's earlier rounds.</summary>
+    private void OnAccepts(Accepts accepts)
+    {
+        if (!_state.Admits(accepts.From, Validation.IsValid(accepts)))
+        {
+            return;
+        }
+
+        _reads.CountRound(accepts.From);
+        _voter.OnAccepts(accepts);
+        if (accepts.Decided.Count > 0)
+        {
+            _decisions.DecideUpTo(accepts.From, accepts.Decided);
+        }
+    }
+
+    /// <param name="token">Says what has become durable, and so may be answered now.</param>
     private void OnPersisted(object token)
     {
         _storage.OnPersisted();
@@ -136,82 +157,21 @@ internal sealed class AcceptorActor : RoleActor
                 _voter.OnVotesDurable(voted);
                 break;
             case Prepare prepare:
-                _voter.OnPromiseDurable(prepare);
+                _voter.OnPromiseDurable(prepare, _reads.LeaseHolders);
                 break;
             case Adopted adopted:
-                _context.Role(WPaxosRoles.Sync).Tell(adopted, Self);
+                _membership.OnDurable(adopted);
                 break;
         }
     }
-
-    /// <summary>Handles the additions to the paper: reads, leases, scans, membership changes and sweeps.</summary>
-    private void OnOtherMessage(object message)
-    {
-        switch (message)
-        {
-            case Confirm confirm when IsMember(confirm.From):
-                _reads.OnConfirm(confirm);
-                break;
-            case Renew renew when _leases is not null && IsMember(renew.From):
-                _context.Links.Send(renew.From, _leases.Renew(renew, Now));
-                break;
-            case ReleaseLease release:
-                _leases?.Release(release);
-                break;
-            case KeysQuery scan when scan.Range is not null || scan.IsBackupStep:
-                var voted = scan.WantsVotes ? _table.LastVotes(scan.IsOfPage) : [];
-                _context.Role(WPaxosRoles.Learner)
-                    .Forward(new ScanStates(scan, voted) { Proposers = scan.IsBackupStep ? [.. _rounds] : [] });
-                break;
-            case KeysQuery keys:
-                keys.Add(Enumerable.Range(0, _table.Objects).Select(_table.KeyAt));
-                keys.Needs(_context.KeyQuorums.Covering(KeyRange.All));
-                keys.PassOn(Sender);
-                break;
-            case HoldingsRequest { Index: >= 0, After: >= 0 } request:
-                NonVoterCopies.Report(_context, request.From);
-                _context.Links.Send(request.From, _reader.ReadHoldings(request, ObjectVoter.ChunkBytes));
-                break;
-            case Adopt adopt when _sweep.TryDefer(adopt):
-                break;
-            case Adopt adopt:
-                _adopter.OnAdopt(adopt);
-                break;
-            case DeadKeysQuery query:
-                _sweep.OnQuery(query);
-                break;
-            case Freeze freeze:
-                // The sweep erases only the votes that this acceptor has now. See rule 5 in JournalLogs.cs.
-                _storage.CutLog();
-                _sweep.OnFreeze(freeze);
-                break;
-            case CutVoteLog:
-                _storage.CutLog();
-                break;
-            case Announced:
-                break;
-            case UndecidedVotes.CheckDue:
-                _undecided.ReportOverdue(Self);
-                break;
-            case Prepare or Accepts or DecidedUpTo or Decided or Confirm or Renew or HoldingsRequest:
-                _invalidCount++;
-                break;
-            default:
-                Unhandled(message);
-                break;
-        }
-    }
-
-    private bool IsMember(ReplicaId from) => _context.Quorums.IndexOf(from) >= 0;
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Acceptor,
-        ("objects", _table.Objects),
-        ("votes", _table.Votes),
-        (StatusKeys.VoteBytes, _table.Bytes),
-        ("watched", _undecided.Count),
+        ("objects", _state.Table.Objects),
+        ("votes", _state.Table.Votes),
+        (StatusKeys.VoteBytes, _state.Table.Bytes),
+        ("watched", _catchUp.Undecided.Count),
         ("unwritten", _storage.PendingWrites),
         ("rejected", _voter.Rejected),
-        ("refused",
-            _invalidCount + _voter.InvalidCount + _limit.InvalidCount + _decisions.InvalidCount + _reads.InvalidCount),
+        ("refused", _state.InvalidCount + _limit.InvalidCount),
         ("no_room", _limit.NoRoomCount));
 }

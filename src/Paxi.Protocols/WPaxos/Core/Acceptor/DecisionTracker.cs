@@ -8,17 +8,24 @@ namespace Paxi.Protocols.WPaxos;
 /// Tracks the last decided slot of each object, like Raft's commit index, and passes the decided proposals to the
 /// learner. Decisions go through the acceptor because its votes hold the commands that an announcement omits.
 /// </summary>
-internal sealed class DecisionTracker(
-    ReplicaContext context, AcceptorTable table, AcceptorStorage storage, IActorRef self)
+internal sealed class DecisionTracker(ReplicaContext context, AcceptorState state, IActorRef self)
 {
-    public long InvalidCount { get; private set; }
+    private readonly AcceptorTable _table = state.Table;
+
+    public void OnDecidedUpTo(DecidedUpTo upTo)
+    {
+        if (state.Admits(upTo.From))
+        {
+            DecideUpTo(upTo.From, upTo.Places);
+        }
+    }
 
     /// <summary>
     /// Handles an announcement from the ballots' owners that every slot up to these places is decided. An owner makes
     /// only one proposal for a slot, so a vote in the same ballot is for the decided proposal. A vote in another ballot
     /// may be for one that lost.
     /// </summary>
-    public void OnDecidedUpTo(ReplicaId from, IReadOnlyList<Place> places)
+    public void DecideUpTo(ReplicaId from, IReadOnlyList<Place> places)
     {
         var learned = new List<Proposal>();
         List<Place>? missing = null;
@@ -26,12 +33,12 @@ internal sealed class DecisionTracker(
         {
             if (!Validation.IsPlace(place, from))
             {
-                InvalidCount++;
+                state.InvalidCount++;
                 continue;
             }
 
-            ref var row = ref table.Row(place.Object);
-            storage.RaiseBallot(ref row, place.Object, place.Ballot);
+            ref var row = ref _table.Row(place.Object);
+            state.RaiseBallot(ref row, place.Object, place.Ballot);
             DecideByVotes(ref row, place, learned);
             if (row.Decided < place.Slot)
             {
@@ -50,7 +57,7 @@ internal sealed class DecisionTracker(
     {
         while (row.Decided < place.Slot && row.TryGetVote(row.Decided + 1, out var vote) && vote.Ballot == place.Ballot)
         {
-            table.Decide(ref row, place with { Slot = row.Decided + 1 });
+            _table.Decide(ref row, place with { Slot = row.Decided + 1 });
             learned.Add(vote.Proposal);
         }
     }
@@ -59,11 +66,11 @@ internal sealed class DecisionTracker(
     {
         foreach (var place in places)
         {
-            ref var row = ref table.Row(place.Object);
+            ref var row = ref _table.Row(place.Object);
 
             // After a partition, a fetched state may be the only evidence that the object has a new owner.
-            storage.RaiseBallot(ref row, place.Object, place.Ballot);
-            table.Decide(ref row, place);
+            state.RaiseBallot(ref row, place.Object, place.Ballot);
+            _table.Decide(ref row, place);
         }
     }
 
@@ -73,17 +80,22 @@ internal sealed class DecisionTracker(
     /// </summary>
     public void OnDecided(Decided decided)
     {
+        if (!state.Admits(decided.From))
+        {
+            return;
+        }
+
         var learned = new List<Proposal>(decided.Proposals.Count);
         foreach (var proposal in decided.Proposals)
         {
             if (!Validation.IsProposal(proposal, decided.From))
             {
-                InvalidCount++;
+                state.InvalidCount++;
                 continue;
             }
 
             RecordDecided(proposal.Place);
-            learned.Add(table.InternKey(proposal));
+            learned.Add(_table.InternKey(proposal));
         }
 
         TellLearner(learned);
@@ -99,11 +111,11 @@ internal sealed class DecisionTracker(
 
     private void RecordDecided(Place place)
     {
-        ref var row = ref table.Row(place.Object);
-        storage.RaiseBallot(ref row, place.Object, place.Ballot);
+        ref var row = ref _table.Row(place.Object);
+        state.RaiseBallot(ref row, place.Object, place.Ballot);
         if (place.Slot == row.Decided + 1)
         {
-            table.Decide(ref row, place);
+            _table.Decide(ref row, place);
         }
     }
 }

@@ -10,26 +10,32 @@ namespace Paxi.Protocols.WPaxos;
 /// memory immediately, so that later messages are checked against it, and is answered only when it is durable. The
 /// journal completes writes in order, so a repeated request waits for the original's write by persisting nothing.
 /// </summary>
-/// <param name="leaseHolders">Returns the replicas that each promise must list. See LeaseMessages.cs.</param>
 internal sealed class ObjectVoter(
-    ReplicaContext context, AcceptorTable table, AcceptorStorage storage, VoteLimit limit, FrozenKeys frozen,
-    Func<LeaseHolders> leaseHolders, ILoggingAdapter log)
+    ReplicaContext context, AcceptorState state, AcceptorStorage storage, VoteLimit limit, FrozenKeys frozen,
+    ILoggingAdapter log)
 {
-    /// <summary>A chunk of votes ends before the vote that would exceed this size, unless that is its first.</summary>
-    public const int ChunkBytes = 512 * 1024;
-
+    private readonly AcceptorTable _table = state.Table;
     private readonly bool _isObserved = context.Observer.Watches;
 
     /// <summary>The number of prepares and proposals whose ballot was too low.</summary>
     public long Rejected { get; private set; }
 
-    public long InvalidCount { get; private set; }
-
     // Phase 1.
 
     public void OnPrepare(Prepare prepare)
     {
-        ref var row = ref table.Row(prepare.Object);
+        // A sweep is erasing the key, so it must not get a new owner.
+        if (frozen.Contains(prepare.Object))
+        {
+            return;
+        }
+
+        if (!state.Admits(prepare.From, Validation.IsValid(prepare)))
+        {
+            return;
+        }
+
+        ref var row = ref _table.Row(prepare.Object);
         if (prepare.Ballot < row.Ballot)
         {
             Reject(prepare, row.Ballot);
@@ -38,28 +44,29 @@ internal sealed class ObjectVoter(
 
         // The same ballot arrives again in a retransmission, and in the request for the next chunk of votes.
         var isRepeated = prepare.Ballot == row.Ballot && row.IsPromised;
-        storage.Persist(isRepeated ? [] : [storage.Promise(ref row, prepare.Object, prepare.Ballot)], prepare);
+        storage.Persist(isRepeated ? [] : [state.Promise(ref row, prepare.Object, prepare.Ballot)], prepare);
     }
 
-    public void OnPromiseDurable(Prepare prepare)
+    /// <param name="leaseHolders">The replicas whose read leases the new owner may have to wait for.</param>
+    public void OnPromiseDurable(Prepare prepare, LeaseHolders leaseHolders)
     {
         if (_isObserved)
         {
             context.Observer.Promised(context.Self, context.Observer.LogOf(prepare.Object), prepare.Ballot);
         }
 
-        var row = table.Find(prepare.Object);
+        var row = _table.Find(prepare.Object);
         if (prepare.Ballot < row.Ballot)
         {
             Reject(prepare, row.Ballot);
             return;
         }
 
-        var (votes, isLast) = row.ReadVotes(prepare.FirstSlot - 1, ChunkBytes, atLeastOne: true);
+        var (votes, isLast) = row.ReadVotes(prepare.FirstSlot - 1, AcceptorState.ChunkBytes, atLeastOne: true);
         context.Links.Send(prepare.From, new Promise(
             context.Self, prepare.Object, prepare.Ballot, prepare.FirstSlot, isLast, row.Truncated, row.Decided, votes)
         {
-            Holders = leaseHolders(),
+            Holders = leaseHolders,
         });
     }
 
@@ -79,7 +86,7 @@ internal sealed class ObjectVoter(
         for (var index = 0; index < accepts.Proposals.Count; index++)
         {
             var proposal = accepts.Proposals[index];
-            ref var row = ref table.Row(proposal.Place.Object);
+            ref var row = ref _table.Row(proposal.Place.Object);
             if (row.Ballot > proposal.Place.Ballot)
             {
                 Rejected++;
@@ -121,7 +128,7 @@ internal sealed class ObjectVoter(
             log.Error(
                 "Refused a vote: {0} sent two different proposals for slot {1} of object {2} in ballot {3}", from,
                 place.Slot, place.Object, place.Ballot);
-            InvalidCount++;
+            state.InvalidCount++;
             return false;
         }
 
@@ -137,14 +144,14 @@ internal sealed class ObjectVoter(
 
         if (place.Ballot > row.Ballot || !row.IsPromised)
         {
-            writes.Add(storage.Promise(ref row, place.Object, place.Ballot));
+            writes.Add(state.Promise(ref row, place.Object, place.Ballot));
         }
 
         // A slot that the checkpoint covers is already decided, so this proposal either has the decided value or will
         // never be decided. No vote is stored for it, because every promise reports the checkpoint instead.
         if (place.Slot > row.Truncated)
         {
-            storage.Vote(ref row, table.InternKey(proposal), writes);
+            state.Vote(ref row, _table.InternKey(proposal), writes);
         }
 
         return true;

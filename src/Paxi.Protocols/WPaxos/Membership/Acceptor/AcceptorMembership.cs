@@ -1,17 +1,58 @@
+using System.Diagnostics;
+using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Merges another voter's promises and votes into this acceptor's when the quorums change. SyncMessages.cs explains
-/// why that is safe.
+/// The acceptor's part in a change of the quorums. It reports its promises and votes to the voters that copy them, and
+/// merges those of other voters into its own. SyncMessages.cs explains why that is safe.
 /// </summary>
-internal sealed class VoteAdopter(AcceptorTable table, AcceptorStorage storage)
+internal sealed class AcceptorMembership(
+    ReplicaContext context, AcceptorState state, AcceptorStorage storage, AcceptorSweep sweep, IActorRef self)
 {
-    public void OnAdopt(Adopt adopt)
+    private readonly AcceptorTable _table = state.Table;
+    private readonly TableReader _reader = new(context, state.Table);
+
+    public void Receive(IMembershipMessage message)
     {
+        switch (message)
+        {
+            case HoldingsRequest request:
+                OnHoldingsRequest(request);
+                break;
+            case Adopt adopt:
+                OnAdopt(adopt);
+                break;
+            default:
+                throw new UnreachableException($"{message.GetType().Name} is not a message for the acceptor");
+        }
+    }
+
+    public void OnDurable(Adopted adopted) => context.Role(WPaxosRoles.Sync).Tell(adopted, self);
+
+    private void OnHoldingsRequest(HoldingsRequest request)
+    {
+        if (request.Index < 0 || request.After < 0)
+        {
+            state.InvalidCount++;
+            return;
+        }
+
+        NonVoterCopies.Report(context, request.From);
+        context.Links.Send(request.From, _reader.ReadHoldings(request, AcceptorState.ChunkBytes));
+    }
+
+    private void OnAdopt(Adopt adopt)
+    {
+        if (sweep.TryDefer(adopt))
+        {
+            return;
+        }
+
         var writes = new List<JournalWrite>();
         var uncovered = new List<Place>();
         foreach (var holding in adopt.Objects)
@@ -22,7 +63,7 @@ internal sealed class VoteAdopter(AcceptorTable table, AcceptorStorage storage)
                 AdoptVote(proposal, writes);
             }
 
-            if (table.Find(holding.Object).Truncated < holding.Truncated)
+            if (_table.Find(holding.Object).Truncated < holding.Truncated)
             {
                 uncovered.Add(new Place(holding.Object, holding.Ballot, holding.Truncated));
             }
@@ -35,11 +76,11 @@ internal sealed class VoteAdopter(AcceptorTable table, AcceptorStorage storage)
     /// <summary>Makes the promise durable, even if an equally high ballot had only been seen.</summary>
     private void AdoptPromise(ObjectKey key, Ballot ballot, List<JournalWrite> writes)
     {
-        ref var row = ref table.Row(key);
+        ref var row = ref _table.Row(key);
         ballot = ballot > row.Ballot ? ballot : row.Ballot;
         if (ballot > row.Ballot || (!row.IsPromised && !ballot.IsZero))
         {
-            writes.Add(storage.Promise(ref row, key, ballot));
+            writes.Add(state.Promise(ref row, key, ballot));
         }
     }
 
@@ -50,10 +91,10 @@ internal sealed class VoteAdopter(AcceptorTable table, AcceptorStorage storage)
     {
         var place = proposal.Place;
         AdoptPromise(place.Object, place.Ballot, writes);
-        ref var row = ref table.Row(place.Object);
+        ref var row = ref _table.Row(place.Object);
         if (place.Slot > row.Truncated && !(row.TryGetVote(place.Slot, out var vote) && vote.Ballot >= place.Ballot))
         {
-            storage.Vote(ref row, proposal, writes);
+            state.Vote(ref row, proposal, writes);
         }
     }
 }

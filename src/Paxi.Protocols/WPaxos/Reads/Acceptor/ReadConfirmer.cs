@@ -11,8 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 /// A promise or a vote counts as soon as it is in memory, so the answer does not wait for the journal.
 /// </summary>
 internal sealed class ReadConfirmer(
-    ReplicaContext context, AcceptorTable table, AcceptorStorage storage, FrozenKeys frozen, bool hasLeases,
-    IActorRef self)
+    ReplicaContext context, AcceptorState state, FrozenKeys frozen, bool hasLeases, IActorRef self)
 {
     /// <summary>What a place in a <see cref="Confirm"/> asks.</summary>
     private enum Question
@@ -27,8 +26,6 @@ internal sealed class ReadConfirmer(
         QuorumRead,
     }
 
-    public long InvalidCount { get; private set; }
-
     public void OnConfirm(Confirm confirm)
     {
         List<Refused>? refused = null;
@@ -39,11 +36,11 @@ internal sealed class ReadConfirmer(
             var question = QuestionOf(place);
             if (question == Question.Ownership && !Validation.IsPlace(place, confirm.From))
             {
-                InvalidCount++;
+                state.InvalidCount++;
                 return;
             }
 
-            var row = table.Find(place.Object);
+            var row = state.Table.Find(place.Object);
             if (IsOutdated(question, place, in row))
             {
                 (refused ??= []).Add(new Refused(index, place.Object, row.Ballot));
@@ -56,7 +53,7 @@ internal sealed class ReadConfirmer(
             else if (question == Question.Ownership && hasLeases && place.Ballot > row.Ballot)
             {
                 // A steal is reported only to the lease holder whose ballot is in the row, so this ballot is recorded.
-                storage.RaiseBallot(ref table.Row(place.Object), place.Object, place.Ballot);
+                state.RaiseBallot(ref state.Table.Row(place.Object), place.Object, place.Ballot);
             }
             else if (question == Question.QuorumRead && row.Ballot.Owner == context.Self
                 && confirm.From != context.Self)

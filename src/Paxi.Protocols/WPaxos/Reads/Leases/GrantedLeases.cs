@@ -21,6 +21,19 @@ internal sealed class GrantedLeases(ReplicaContext context, TimeSpan duration, T
     private readonly Grant?[] _grants = new Grant?[context.Members.Length];
     private ulong _lastStream = (ulong)context.Random("lease streams").NextInt64();
 
+    /// <summary>Returns the leases of an acceptor that starts now; null if the cluster has no leases.</summary>
+    /// <param name="retained">The leases of the last epoch, which remain valid if the quorums are the same.</param>
+    public static GrantedLeases? Open(
+        ReplicaContext context, WPaxosOptions options, GrantedLeases? retained, TimeSpan now)
+    {
+        if (retained is not null && RetainedTables.QuorumsRemain(context))
+        {
+            return retained;
+        }
+
+        return options.HasLeasesIn(context) ? new GrantedLeases(context, options.LeaseDuration, now) : null;
+    }
+
     public LeaseHolders HoldersAt(TimeSpan now)
     {
         if (now < startedAt + duration)

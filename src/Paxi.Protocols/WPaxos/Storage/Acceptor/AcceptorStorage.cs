@@ -1,8 +1,7 @@
+using System.Diagnostics;
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -12,10 +11,12 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 /// <param name="self">The acceptor, which receives the journal's answers.</param>
 internal sealed class AcceptorStorage(
-    ReplicaContext context, AcceptorTable table, VoteLog log, UndecidedVotes undecided, GrantedLeases? leases,
+    ReplicaContext context, WPaxosOptions options, AcceptorTable table, UndecidedVotes undecided, IWithTimers role,
     IActorRef self)
 {
     private static readonly object s_noToken = new();
+
+    private readonly VoteLog _log = new(context, options, table, role);
 
     public long PendingWrites { get; private set; }
 
@@ -35,63 +36,53 @@ internal sealed class AcceptorStorage(
         undecided.TrackAll();
     }
 
-    /// <summary>Makes the promise in memory, and returns the write that the caller must persist.</summary>
-    public JournalWrite Promise(ref AcceptorRow row, ObjectKey key, Ballot ballot)
+    public void Receive(IStorageMessage message)
     {
-        RaiseBallot(ref row, key, ballot);
-        row.Promise(ballot);
-        return WPaxosJournal.Promised(key, ballot);
+        switch (message)
+        {
+            case Checkpointed checkpointed:
+                OnCheckpointed(checkpointed.Places);
+                break;
+            case CutVoteLog:
+                CutLog();
+                break;
+            default:
+                throw new UnreachableException($"{message.GetType().Name} is not a message for the acceptor");
+        }
     }
 
-    /// <summary>Casts the vote in memory. The caller must then persist the writes, even if there are none.</summary>
-    public void Vote(ref AcceptorRow row, Proposal proposal, List<JournalWrite> writes)
+    /// <summary>
+    /// Adds a vote to the vote log, or to the writes as its own record. The next <see cref="Persist"/> stores both.
+    /// </summary>
+    /// <param name="row">The object's row, which does not have the vote yet.</param>
+    /// <returns>Whether the vote is in the vote log.</returns>
+    public bool AddVote(in AcceptorRow row, Proposal proposal, List<JournalWrite> writes)
     {
-        // A vote is stored in the vote log or as its own record. It goes where the one that it replaces is, so that an
-        // older vote never overwrites a newer one.
-        var isLogged = row.TryGetVote(proposal.Place.Slot, out var old) ? old.IsLogged : log.Takes(proposal);
-        table.Put(ref row, proposal, isLogged);
-        undecided.OnVote();
+        // A vote goes where the one that it replaces is, so that an older vote never overwrites a newer one.
+        var isLogged = row.TryGetVote(proposal.Place.Slot, out var old) ? old.IsLogged : _log.Takes(proposal);
         if (isLogged)
         {
-            log.Add(proposal);
+            _log.Add(proposal);
         }
         else
         {
             writes.Add(WPaxosJournal.Vote(proposal));
         }
-    }
 
-    /// <summary>
-    /// Raises the object's ballot in memory only, if the given one is higher, and tells the router if it is another
-    /// replica's.
-    /// </summary>
-    public void RaiseBallot(ref AcceptorRow row, ObjectKey key, Ballot ballot)
-    {
-        if (ballot <= row.Ballot)
-        {
-            return;
-        }
-
-        leases?.OnRaised(key, row.Ballot, ballot);
-        row.See(ballot);
-        if (ballot.Owner != context.Self)
-        {
-            // The new owner takes a promise as proof that this replica's lease has ended, so the router is told first.
-            context.Role(WPaxosRoles.Owners).Tell(new BallotSeen(key, ballot), self);
-        }
+        return isLogged;
     }
 
     /// <param name="token">The journal returns it when these writes and all earlier ones are durable.</param>
     public void Persist(List<JournalWrite> writes, object? token = null)
     {
-        if (log.TakeRecord() is { } record)
+        if (_log.TakeRecord() is { } record)
         {
             writes.Add(record);
         }
 
         PendingWrites++;
         context.Journal.Tell(new Persist(writes, token ?? s_noToken), self);
-        if (log.IsFull)
+        if (_log.IsFull)
         {
             CutLog();
         }
@@ -99,7 +90,7 @@ internal sealed class AcceptorStorage(
 
     public void CutLog()
     {
-        if (log.Cut() is [_, ..] writes)
+        if (_log.Cut() is [_, ..] writes)
         {
             Persist(writes);
         }
@@ -108,7 +99,7 @@ internal sealed class AcceptorStorage(
     public void OnPersisted() => PendingWrites--;
 
     /// <summary>Deletes each object's votes up to the given slot, which its durable state now includes.</summary>
-    public void OnCheckpointed(IReadOnlyList<Place> places)
+    private void OnCheckpointed(IReadOnlyList<Place> places)
     {
         var writes = new List<JournalWrite>();
         foreach (var place in places)

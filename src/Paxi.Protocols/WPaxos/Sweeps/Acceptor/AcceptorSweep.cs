@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
 
@@ -7,7 +8,8 @@ namespace Paxi.Protocols.WPaxos;
 /// The acceptor's part in a sweep, the garbage collection of dead keys (SweepMessages.cs). It lists the keys that were
 /// never written, and freezes keys, so that they get no more promises or votes until they are erased.
 /// </summary>
-internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table, GrantedLeases? leases)
+internal sealed class AcceptorSweep(
+    ReplicaContext context, AcceptorTable table, AcceptorStorage storage, GrantedLeases? leases)
 {
     /// <summary>
     /// The minimum age, in queries, of a dead key with only promises. A younger one may be in phase 1.
@@ -18,6 +20,21 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table,
     private readonly SortedDictionary<long, Adopt> _deferred = [];
 
     public FrozenKeys Frozen { get; } = new(context);
+
+    public void Receive(ISweepMessage message)
+    {
+        switch (message)
+        {
+            case DeadKeysQuery query:
+                OnQuery(query);
+                break;
+            case Freeze freeze:
+                OnFreeze(freeze);
+                break;
+            default:
+                throw new UnreachableException($"{message.GetType().Name} is not a message for the acceptor");
+        }
+    }
 
     /// <summary>
     /// Defers a chunk that has votes for a frozen key. A voter that is absent from the sweep may have a vote after the
@@ -35,7 +52,7 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table,
     }
 
     /// <summary>Adds the keys that have promises but no votes, which the learner does not know.</summary>
-    public void OnQuery(DeadKeysQuery query)
+    private void OnQuery(DeadKeysQuery query)
     {
         table.Clock++;
         var keys = query.Select(table.Undecided)
@@ -46,8 +63,10 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table,
     }
 
     /// <summary>Freezes the candidates that have no vote after the driver's last slot.</summary>
-    public void OnFreeze(Freeze freeze)
+    private void OnFreeze(Freeze freeze)
     {
+        // The sweep erases only the votes that this acceptor has now. See rule 5 in JournalLogs.cs.
+        storage.CutLog();
         freeze = freeze with
         {
             Candidates =
