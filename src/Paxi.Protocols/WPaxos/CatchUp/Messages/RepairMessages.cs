@@ -76,12 +76,6 @@ internal sealed record BulkStates(ReplicaId From, long Number, int Handled, IRea
     public int SizeHint => 40 + States.Sum(static state => state.SizeHint);
 }
 
-/// <summary>Peers or the router's own timer → router: announce the decisions.</summary>
-internal sealed record AnnounceDue : INoSerializationVerificationNeeded, ICatchUpMessage
-{
-    public static readonly AnnounceDue Instance = new();
-}
-
 /// <summary>Router → peers: the last <see cref="Announced"/> for each member, for the heartbeats.</summary>
 internal sealed record AnnouncedHere(IReadOnlyList<Announced> ByMember)
     : INoSerializationVerificationNeeded, ICatchUpMessage;

@@ -112,13 +112,15 @@ internal sealed record DecidedInOrder(Proposal Proposal, bool IsOwn, VoteSet Not
 /// <param name="Highest">The highest ballot that the child knows of.</param>
 /// <param name="Waited">The number of returned commands that had not been proposed.</param>
 internal sealed record Lost(ObjectKey Object, Ballot Highest, IReadOnlyList<OwnedRequest> Requests, int Waited)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded, IOwnershipMessage;
 
 /// <summary>Owner → router: this request was not proposed, and must be routed again.</summary>
-internal sealed record Returned(ObjectKey Object, OwnedRequest Request) : INoSerializationVerificationNeeded;
+internal sealed record Returned(ObjectKey Object, OwnedRequest Request)
+    : INoSerializationVerificationNeeded, IOwnershipMessage;
 
 /// <summary>Owner → router: these requests were dropped. Their clients retry.</summary>
-internal sealed record Dropped(ObjectKey Object, OwnedRequest[] Requests) : INoSerializationVerificationNeeded;
+internal sealed record Dropped(ObjectKey Object, OwnedRequest[] Requests)
+    : INoSerializationVerificationNeeded, IOwnershipMessage;
 
 /// <summary>Router → owner: answer with <see cref="Retire"/> if nothing is in progress.</summary>
 internal sealed record Rest : INoSerializationVerificationNeeded
@@ -135,4 +137,4 @@ internal sealed record Rest : INoSerializationVerificationNeeded
 /// message does not name its object.
 /// </param>
 internal sealed record Retire(ObjectKey Object, Ballot Ballot, long Decided, bool HasNewSlot, bool IsReusable)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded, IOwnershipMessage;

@@ -38,7 +38,8 @@ internal sealed record ObjectKnown(ObjectKey Object, Ballot Ballot, long Decided
 /// Acceptor or learner → router: a ballot higher than any before was seen for this object, so its owner may have
 /// changed.
 /// </summary>
-internal sealed record BallotSeen(ObjectKey Object, Ballot Ballot) : INoSerializationVerificationNeeded;
+internal sealed record BallotSeen(ObjectKey Object, Ballot Ballot)
+    : INoSerializationVerificationNeeded, IOwnershipMessage;
 
 /// <summary>
 /// Acceptor or router → learner: execute these decided proposals. Those of one object are in the order of their slots,

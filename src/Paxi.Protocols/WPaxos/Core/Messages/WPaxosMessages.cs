@@ -104,7 +104,8 @@ internal sealed record Promise(
 }
 
 /// <summary>The negative answer to a <see cref="Prepare"/>: the acceptor knows a higher ballot.</summary>
-internal sealed record Reject(ReplicaId From, ObjectKey Object, Ballot Ballot, Ballot Promised) : IWireMessage
+internal sealed record Reject(ReplicaId From, ObjectKey Object, Ballot Ballot, Ballot Promised)
+    : IWireMessage, IOwnershipMessage
 {
     public int SizeHint => 48 + Object.Length;
 }
@@ -162,7 +163,7 @@ internal sealed record Decided(ReplicaId From, IReadOnlyList<Proposal> Proposals
 
 /// <summary>A leadership transfer: asks the receiver to take the object over by running phase 1.</summary>
 /// <param name="Ballot">The highest ballot that the sender knows, which is usually its own.</param>
-internal sealed record Handover(ReplicaId From, ObjectKey Object, Ballot Ballot) : IWireMessage
+internal sealed record Handover(ReplicaId From, ObjectKey Object, Ballot Ballot) : IWireMessage, IOwnershipMessage
 {
     public int SizeHint => 40 + Object.Length;
 }
@@ -171,4 +172,4 @@ internal sealed record Handover(ReplicaId From, ObjectKey Object, Ballot Ballot)
 /// How many requests a second the sender gets from its clients. Under the steal policy <c>share</c>, it is sent to all
 /// replicas with each heartbeat. It affects where objects move, and never what is decided.
 /// </summary>
-internal sealed record Demand(ReplicaId From, uint PerSecond) : IWireMessage;
+internal sealed record Demand(ReplicaId From, uint PerSecond) : IWireMessage, IMoveMessage;

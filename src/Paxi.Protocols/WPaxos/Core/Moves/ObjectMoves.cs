@@ -17,12 +17,12 @@ namespace Paxi.Protocols.WPaxos;
 /// <item>While an object's home zone is up, <see cref="HomeReturns"/> decides between zones instead.</item>
 /// </list>
 /// </summary>
-/// <param name="hasFixedOwners">Whether the owners are fixed by a <see cref="PartitionMap"/>.</param>
+/// <param name="demand">Null unless the steal policy needs it.</param>
 /// <param name="hasHolder">
 /// Whether an object is a lock or has a time to live. Rare writes from another zone may be attempts that fail.
 /// </param>
 internal sealed class ObjectMoves(
-    RouterContext router, OwnerTable table, bool hasFixedOwners, Func<ObjectKey, bool> hasHolder)
+    RouterContext router, OwnerTable table, ZoneDemand? demand, Func<ObjectKey, bool> hasHolder)
 {
     /// <summary>How long a <see cref="ReplicaStreak"/> must last, in election timeouts.</summary>
     private const int ReplicaStreakLength = 4;
@@ -34,7 +34,7 @@ internal sealed class ObjectMoves(
     private const int SubstituteTimeout = 8;
 
     /// <summary>Null if objects never move.</summary>
-    private readonly Func<IStealPolicy>? _createPolicy = !hasFixedOwners && router.Options.IsAdaptive
+    private readonly Func<IStealPolicy>? _createPolicy = router.FixedOwners is null && router.Options.IsAdaptive
         ? router.Options.OwnPolicy ?? StealPolicies.Find(router.Options.Policy, router.Options.Threshold)
         : null;
 
@@ -88,7 +88,7 @@ internal sealed class ObjectMoves(
 
         period.Policy ??= isFromOtherZone ? _createPolicy() : null;
         shouldMove |= period.Policy is MajorityPolicy weighted
-            ? weighted.Hit(asked, now, router.Demand?.WeightOf(asked.Zone) ?? 1)
+            ? weighted.Hit(asked, now, demand?.WeightOf(asked.Zone) ?? 1)
             : period.Policy?.Hit(asked, now) == true;
         var isStreak = period.Replicas.Hit(asked, now, ReplicaStreakLength * router.Options.ElectionTimeout);
         return isFromOtherZone ? shouldMove && router.LiveHomeOf(key) is null : isStreak && asked != router.Self;

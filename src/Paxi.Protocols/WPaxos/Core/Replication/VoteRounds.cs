@@ -27,15 +27,19 @@ internal sealed class VoteRounds(
     private readonly RoundBatcher<(Proposal Proposal, IActorRef? Owner)> _offers =
         new(router, static offer => offer.Proposal.Size);
 
-    /// <summary>The number of rounds in flight.</summary>
-    public int Count => _rounds.Count;
+    private long _proposed;
 
     /// <summary>Whether an owner actor still waits for a round.</summary>
     public bool HasWanted => _rounds.All.Any(round => round.IsWanted(owners.Table));
 
-    public long Proposed { get; private set; }
-
     private Retransmissions<VoteRound> Retransmissions => field ??= new(router, _rounds);
+
+    public (string, object)[] Status() =>
+    [
+        ("rounds", _rounds.Count),
+        ("targets", router.Quorums.Show(router.Neighbours.Groups[0].Targets)),
+        ("proposed", _proposed),
+    ];
 
     public void OnOffer(Offer offer, IActorRef owner)
     {
@@ -68,7 +72,7 @@ internal sealed class VoteRounds(
         }
 
         var targets = bytes > MaxProbeBytes ? voters.Targets : voters.TargetsWithProbe(router.Now);
-        Proposed += count;
+        _proposed += count;
         var piggybacked = announcer.TakePiggybacked(targets, WPaxosWire.MaxPartBytes - bytes);
         var accepts = new Accepts(router.Self, router.Start, router.NextRound(), proposals, piggybacked);
         var round = new VoteRound(accepts, proposers, voters, targets) { SentAt = router.Now };
@@ -119,7 +123,8 @@ internal sealed class VoteRounds(
         _rounds.GiveUp(round => now - round.SentAt >= PauseOf(round) && !round.IsWanted(owners.Table));
         foreach (var round in Retransmissions.TakeDue(PauseOf))
         {
-            (round.Resent, round.Targets) = (round.Resent + 1, round.Voters.All);
+            round.Resent++;
+            round.Targets = round.Voters.All;
             router.Counts.Resent += _rounds.Ask(round, round.Targets);
         }
 

@@ -1,4 +1,7 @@
+using System.Diagnostics;
+using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
@@ -11,15 +14,6 @@ internal sealed class OwnershipChanges(
     RouterContext router, OwnerPool owners, Routes routes, Coordinator coordinator, OrderlyStop stop)
 {
     /// <summary>
-    /// With a probability of one in this many, a replica takes an unsettled object that another one should settle, in
-    /// case that one cannot.
-    /// </summary>
-    private const int TakeOverOdds = 16;
-
-    /// <summary>The limit for such attempts in one report, because steals slow an overloaded owner further.</summary>
-    private const int MaxRandomTakeOvers = 64;
-
-    /// <summary>
     /// How many times a replica takes an object back for one request. Two replicas that each have a duplicate at the
     /// hop limit would otherwise do so forever, long after the client has given up.
     /// </summary>
@@ -28,24 +22,40 @@ internal sealed class OwnershipChanges(
     private readonly Phase1Window[] _windows =
         [.. router.Neighbours.Groups.Select(voters => new Phase1Window(router, owners, voters))];
 
-    /// <summary>Sends an owner actor's prepare. A new ballot needs reachable quorums, and the actor retries.</summary>
+    public (string, object)[] Status() =>
+    [
+        ("first-touches", router.Counts.FirstTouches),
+        ("steals", router.Counts.Steals),
+        ("losses", router.Counts.Losses),
+        ("handovers", router.Counts.Handovers),
+        ("inherited", router.Counts.Inherited),
+    ];
+
+    // A steal.
+
+    /// <summary>Sends an owner actor's prepare. If it is not sent, the actor retries.</summary>
     public void OnSolicit(Solicit solicit)
     {
+        if (owners.FindSender(solicit.Prepare.Object) is not { } owner)
+        {
+            return;
+        }
+
         var ballot = solicit.Prepare.Ballot;
-        if (owners.FindSender(solicit.Prepare.Object) is { } owner
-            && (owner.Solicited == ballot
-                || (router.VotersOf(owner.Key).HasQuorums && WindowOf(owner).TryAdmit(owner, ballot))))
+        if (owner.Solicited == ballot)
         {
             owner.PreparedAt = solicit.IsFirst ? router.Now : null;
-            if (owner.Solicited == ballot)
-            {
-                WindowOf(owner).Repeat(solicit.Members, solicit.Prepare);
-            }
-            else
-            {
-                (owner.Solicited, owner.SolicitedAt) = (ballot, router.Now);
-                router.Send(solicit.Members, solicit.Prepare);
-            }
+            WindowOf(owner).Repeat(solicit.Members, solicit.Prepare);
+            return;
+        }
+
+        // A new ballot needs reachable quorums, and room among the objects that are in phase 1.
+        if (router.VotersOf(owner.Key).HasQuorums && WindowOf(owner).TryAdmit(owner, ballot))
+        {
+            owner.PreparedAt = solicit.IsFirst ? router.Now : null;
+            owner.Solicited = ballot;
+            owner.SolicitedAt = router.Now;
+            router.Send(solicit.Members, solicit.Prepare);
         }
     }
 
@@ -71,14 +81,6 @@ internal sealed class OwnershipChanges(
         owner.Actor.Tell(promise, router.Actor);
     }
 
-    public void OnReject(Reject reject)
-    {
-        if (router.IsFromMember(reject.From))
-        {
-            owners.SeeBallot(reject.Object, reject.Promised);
-        }
-    }
-
     public void OnWon(Won won)
     {
         if (owners.FindSender(won.Object) is not { } owner)
@@ -97,7 +99,8 @@ internal sealed class OwnershipChanges(
             router.Counts.Inherited.Add();
         }
 
-        (owner.IsPreparing, owner.PreparedAt) = (false, null);
+        owner.IsPreparing = false;
+        owner.PreparedAt = null;
         if (owners.Table[won.Object].Ballot <= won.Ballot)
         {
             owners.Table[won.Object] = OwnerRow.Owned(won.Ballot, won.Decided);
@@ -122,7 +125,50 @@ internal sealed class OwnershipChanges(
         }
     }
 
-    public void OnLost(Lost lost)
+    // The other changes.
+
+    public void Receive(object message, IActorRef sender)
+    {
+        switch (message)
+        {
+            case BallotSeen seen:
+                owners.SeeBallot(seen.Object, seen.Ballot);
+                break;
+            case Reject reject:
+                OnReject(reject);
+                break;
+            case Lost lost:
+                OnLost(lost);
+                break;
+            case Returned returned:
+                OnReturned(returned);
+                break;
+            case Dropped dropped:
+                OnDropped(dropped);
+                break;
+            case Retire retire:
+                owners.OnRetire(retire);
+                break;
+            case Handover handover:
+                OnHandover(handover);
+                break;
+            case OwnerQuery query:
+                sender.Tell(routes.OwnerOf(query.Object), router.Actor);
+                break;
+            default:
+                throw new UnreachableException($"{message.GetType().Name} is not a message for the router");
+        }
+    }
+
+    private void OnReject(Reject reject)
+    {
+        if (router.IsFromMember(reject.From))
+        {
+            owners.SeeBallot(reject.Object, reject.Promised);
+        }
+    }
+
+    private void OnLost(Lost lost)
     {
         if (owners.FindSender(lost.Object) is { } owner)
         {
@@ -173,19 +219,23 @@ internal sealed class OwnershipChanges(
         owner.LossesExpireAt = owner.BackOffUntil + longest;
     }
 
-    public void OnRetire(Retire retire)
+    /// <summary>Routes a request again whose owner actor has lost the object or was passivated.</summary>
+    private void OnReturned(Returned returned)
     {
-        if (owners.FindSender(retire.Object) is { } owner)
-        {
-            owners.Passivate(owner, retire);
-        }
+        owners.ReduceWaiting(returned.Object, returned.Request.Batch.Count);
+        routes.Route(returned.Object, returned.Request, hasLost: true);
     }
 
-    // Taking over.
-
-    public void OnHandover(Handover handover)
+    private void OnDropped(Dropped dropped)
     {
-        var (row, voters) = (owners.Table[handover.Object], router.VotersOf(handover.Object));
+        Array.ForEach(dropped.Requests, router.Drop);
+        owners.ReduceWaiting(dropped.Object, dropped.Requests.Sum(static request => request.Batch.Count));
+    }
+
+    private void OnHandover(Handover handover)
+    {
+        var row = owners.Table[handover.Object];
+        var voters = router.VotersOf(handover.Object);
         if (router.Neighbours.IsStopping && !row.IsOwned)
         {
             // The sender, which may be stopping too, must choose another replica.
@@ -224,41 +274,5 @@ internal sealed class OwnershipChanges(
         }
 
         return routes.FixedOwnerOf(handover.Object) is not { } fixedOwner || fixedOwner == router.Self;
-    }
-
-    /// <summary>
-    /// Handles votes whose outcome was never announced. A local owner, or an actor that is stealing the object, is
-    /// about to find out. Otherwise this replica takes the object to settle it.
-    /// </summary>
-    public void OnUnsettled(Unsettled unsettled)
-    {
-        if (router.Neighbours.IsStopping || !router.Replica.Epoch.Voters.Contains(router.Self))
-        {
-            // This replica is not a member yet, or is leaving, and others have the votes too.
-            return;
-        }
-
-        var randomAttemptsLeft = unsettled.AreRecovered ? 0 : MaxRandomTakeOvers;
-
-        // Without a quorum nothing can be settled, and an owner that can still commit would lose the object.
-        foreach (var (key, reported) in unsettled.Objects.Where(open => router.VotersOf(open.Object).CanPrepare))
-        {
-            var ballot = Ballot.Max(reported, owners.Table[key].Ballot);
-
-            // Every acceptor detects this. If each took the object, they would steal it from each other forever over
-            // slow links.
-            var resolver = routes.Resolver(key, ballot);
-            var mustSettleHere = resolver == router.Self || unsettled.AreOverlooked;
-            if (mustSettleHere || IsChosenAtRandom())
-            {
-                owners.TakeOver(key);
-            }
-            else
-            {
-                router.Replica.Links.Send(resolver, new Handover(router.Self, key, ballot));
-            }
-        }
-
-        bool IsChosenAtRandom() => randomAttemptsLeft-- > 0 && router.Random.Next(TakeOverOdds) == 0;
     }
 }

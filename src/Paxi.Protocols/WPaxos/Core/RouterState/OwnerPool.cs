@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Scheduling;
 using Paxi.Actors.StateMachines;
 
@@ -10,8 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 /// its state moves into a row of the <see cref="OwnerTable"/>, and the actor is stopped or reused. The pool asks
 /// for that with <see cref="Rest"/>, and the actor agrees with <see cref="Retire"/>.
 /// </summary>
-/// <param name="hasFixedOwners">Whether the owners are fixed by a <see cref="PartitionMap"/>.</param>
-internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool hasFixedOwners)
+internal sealed class OwnerPool(RouterContext router, IActorContext parent)
 {
     /// <summary>The limit for spare actors, which is enough for those that one burst of requests frees.</summary>
     private const int MaxSpares = 1024;
@@ -31,6 +31,29 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
     /// <summary>Continues the proposals that the last epoch has left open.</summary>
     public void ResumeInterrupted() => Table.Interrupted.Keys.ToList().ForEach(key => Activate(key));
 
+    public void OnTick()
+    {
+        PassivateIdle();
+        ReportOwned();
+    }
+
+    /// <summary>Publishes the number of owned objects to the metrics and to the replica.</summary>
+    public void ReportOwned()
+    {
+        router.Counts.ShowOwned(Table.Owned);
+        router.Replica.ReportOwnedKeys(Table.Owned);
+    }
+
+    public (string, object)[] Status() =>
+    [
+        (StatusKeys.Owned, Table.Owned),
+        (StatusKeys.StealsPerMinute, router.Counts.RecentSteals.Count(router.Now)),
+        (StatusKeys.Owners, Table.Owners),
+        ("objects", Table.Objects),
+        ("active", Table.Active),
+        ("waiting", Waiting),
+    ];
+
     private ActiveOwner Activate(ObjectKey key)
     {
         var now = router.Now;
@@ -41,6 +64,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         }
 
         var row = Table[key];
+        var hasFixedOwners = router.FixedOwners is not null;
         var start = new OwnerStart(
             key, router.Replica, router.Options, hasFixedOwners, row.IsOwned ? row.Ballot : default, row.Decided)
         {
@@ -151,7 +175,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
     // Passivation.
 
-    public void PassivateIdle()
+    private void PassivateIdle()
     {
         var now = router.Now;
         for (var left = Table.Active;
@@ -178,8 +202,13 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         }
     }
 
-    public void Passivate(ActiveOwner owner, Retire retire)
+    public void OnRetire(Retire retire)
     {
+        if (FindSender(retire.Object) is not { } owner)
+        {
+            return;
+        }
+
         var row = Table[retire.Object];
         Table[retire.Object] = row.IsOwned && row.Ballot == retire.Ballot
             ? OwnerRow.Owned(row.Ballot, retire.Decided, retire.HasNewSlot)

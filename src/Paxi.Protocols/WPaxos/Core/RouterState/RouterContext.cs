@@ -16,15 +16,18 @@ internal sealed class RouterContext
     private readonly IWithTimers _timers;
     private readonly KeyQuorums _keys;
 
-    public RouterContext(ReplicaContext replica, WPaxosOptions options, IActorContext actor, IWithTimers timers)
+    public RouterContext(
+        ReplicaContext replica, WPaxosOptions options, PartitionMap? fixedOwners, IActorContext actor,
+        IWithTimers timers)
     {
-        (Replica, Options, Actor) = (replica, options, actor.Self);
-        (_clock, _timers) = (actor.System.Clock(), timers);
+        Replica = replica;
+        Options = options;
+        FixedOwners = fixedOwners;
+        Actor = actor.Self;
+        _clock = actor.System.Clock();
+        _timers = timers;
         _keys = replica.KeyQuorums;
         Neighbours = new Neighbours(replica.Self, _keys, options.ElectionTimeout, options.IsThrifty);
-        Demand = options is { IsAdaptive: true, Policy: StealPolicies.Share, OwnPolicy: null }
-            ? new ZoneDemand(replica.Self, options.ElectionTimeout, Now)
-            : null;
         Contended = new ContendedObjects(this);
         Probe = new DistanceProbe(this);
         Flusher = new Flusher(timers, Actor);
@@ -37,12 +40,12 @@ internal sealed class RouterContext
 
     public WPaxosOptions Options { get; }
 
+    /// <summary>Null unless each object has a fixed owner, so that none is stolen.</summary>
+    public PartitionMap? FixedOwners { get; }
+
     public IActorRef Actor { get; }
 
     public Neighbours Neighbours { get; }
-
-    /// <summary>Null unless the steal policy needs it.</summary>
-    public ZoneDemand? Demand { get; }
 
     public ContendedObjects Contended { get; }
 

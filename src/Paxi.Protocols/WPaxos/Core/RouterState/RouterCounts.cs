@@ -57,6 +57,10 @@ internal sealed class RouterCounts(ReplicaId self)
         return true;
     }
 
+    /// <summary>The counters to which several parts of the router add.</summary>
+    public (string, object)[] Status() =>
+        [("passed-on", PassedOn), ("dropped", Dropped), ("resent", Resent), ("refused", Refused)];
+
     public void ShowOwned(int owned)
     {
         if (owned != _shownOwned)

@@ -11,9 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 /// Splits a batch of client commands by object, because each object has its own log and owner. For each session's
 /// block, the base class calls <c>Place</c> with each command, and then <c>GiveParts</c>.
 /// </summary>
-/// <param name="take">Receives one session's commands for one object, or one transaction.</param>
-internal sealed class ObjectSplitter(
-    ReplicaContext context, IObjectStateMachine machine, Action<OwnedPart, OwnedRequest> take)
+internal sealed class ObjectSplitter(ReplicaContext context, IObjectStateMachine machine)
     : BatchSplitter(context, machine)
 {
     /// <summary>The size limit for the commands of a request that may be forwarded.</summary>
@@ -39,14 +37,20 @@ internal sealed class ObjectSplitter(
     private readonly Dictionary<ObjectKey, OwnedPart?> _lastParts = [];
     private readonly KeyFloors _floors = new(context, machine);
     private readonly SessionProgress _progress = new();
+
+    // The arguments of the current call of Split.
     private Propose? _propose;
+    private Action<OwnedPart, OwnedRequest>? _take;
 
     /// <summary>Whether <see cref="KeyFloors"/> has rewritten a command, so that the batch cannot be reused.</summary>
     private bool _isStamped;
 
-    public void Split(Propose propose)
+    /// <param name="take">Receives one session's commands for one object, or one transaction.</param>
+    public void Split(Propose propose, Action<OwnedPart, OwnedRequest> take)
     {
-        (_propose, _isStamped) = (propose, false);
+        _propose = propose;
+        _take = take;
+        _isStamped = false;
         Split(propose.Batch, propose.Mode);
         _propose = null;
     }
@@ -107,7 +111,7 @@ internal sealed class ObjectSplitter(
             _lastParts.Remove(part.Object);
             var canReuseBatch = isWhole && !_isStamped && part.Commands.Count == batch.Count;
             var commands = canReuseBatch ? batch : BatchWriter.Block(session, lowest, part.Commands);
-            take(part, new OwnedRequest(commands, _propose!.Asked, _propose.Hops, part.IsRead)
+            _take!(part, new OwnedRequest(commands, _propose!.Asked, _propose.Hops, part.IsRead)
             {
                 Mode = Mode,
                 MayBeCopy = _propose.MayBeCopy,

@@ -23,10 +23,7 @@ namespace Paxi.Protocols.WPaxos;
 /// otherwise                                           run phase 1
 /// </code>
 /// </summary>
-/// <param name="map">The fixed owners; null if objects are stolen.</param>
-internal sealed class Routes(
-    RouterContext router, OwnerPool owners, ReadRounds reads, ObjectMoves moves, HomeReturns returns,
-    PartitionMap? map)
+internal sealed class Routes(RouterContext router, OwnerPool owners, RouterReads reads, RouterMoves moves)
 {
     /// <summary>
     /// The round trips that a new owner is allowed until its first reply. It needs at least three if phase 1 finds
@@ -44,7 +41,6 @@ internal sealed class Routes(
     /// </param>
     public void Route(ObjectKey key, OwnedRequest request, bool hasLost)
     {
-        var mayForward = request.Hops < GatewayActor.MaxHops;
         var voters = router.VotersOf(key);
         if (router.Neighbours is { IsStopping: true, HasAnnouncedStop: false } && owners.Table[key].IsOwned)
         {
@@ -60,70 +56,122 @@ internal sealed class Routes(
 
         if (FixedOwnerOf(key) is { } fixedOwner)
         {
-            if (mayForward && fixedOwner != router.Self)
-            {
-                Forward(fixedOwner, request);
-            }
-            else if (mayForward && owners.Table[key].Ballot is var ballot && HasIrreplaceableOwner(voters, ballot))
-            {
-                // Phase 1 has no quorum, so only the replica that owns the object now can serve it.
-                Forward(ballot.Owner, request);
-            }
-            else
-            {
-                owners.Give(key, request, ServeMode.Steal);
-            }
-
+            RouteToFixedOwner(key, request, voters, fixedOwner);
             return;
         }
 
-        if (mayForward && Successor(key) is { } successor)
+        if (MayForward(request) && Successor(key) is { } successor)
         {
             Forward(successor, request);
             return;
         }
 
-        var row = owners.Table[key];
-        var active = row.IsOwned ? null : owners.Table.Find(key);
-        hasLost |= active is not null && router.Now < active.BackOffUntil;
-        if (moves.TargetFor(key, request) is { } to)
+        if (moves.Handovers.TargetFor(key, request) is { } nextOwner)
         {
-            // A handover to that replica is in progress.
-            Forward(to, request);
+            Forward(nextOwner, request);
+            return;
         }
-        else if (row.IsOwned && !voters.CanCommit && router.Neighbours.Groups.Length > 1)
+
+        var row = owners.Table[key];
+        if (row.IsOwned)
+        {
+            ServeOwned(key, row, request, voters);
+        }
+        else if (!TryForwardToOwner(key, row, request, voters, hasLost))
+        {
+            Steal(key, row, request, voters);
+        }
+    }
+
+    private static bool MayForward(OwnedRequest request) => request.Hops < GatewayActor.MaxHops;
+
+    private void ServeOwned(ObjectKey key, OwnerRow row, OwnedRequest request, KeyVoters voters)
+    {
+        if (!voters.CanCommit && router.Neighbours.Groups.Length > 1)
         {
             // The request would wait until the quorum returns, in queue space that the keys of other rules need.
             router.Drop(request);
+            return;
         }
-        else if (row.IsOwned)
+
+        if (!(request.IsRead && reads.TryAddAtRest(key, row, request)))
         {
-            ServeOwned(key, row, request);
+            owners.Give(key, request, ServeMode.IfOwned);
         }
-        else if (active is not { IsPreparing: true } && mayForward
-            && MayServe(voters, row.Ballot, hasLost || StaysWithOwner(key, row, request) || IsNew(row)))
+
+        if (!request.KeepsOwner && !request.IsResend)
         {
-            // The owner is irreplaceable or preferred. It is preferred if it has just won, or if the request must not
-            // move the object.
-            Forward(row.Ballot.Owner, request);
-            CorrectRoute(key, row.Ballot.Owner, request);
+            moves.Handovers.Count(key, row.Ballot, request.Asked);
         }
-        else if (active is not { IsPreparing: true } && AppointSubstitute(key, request) is { } substitute)
+
+        moves.Returns.OnUsed(key);
+    }
+
+    /// <summary>Forwards a request for an object that is not owned here to its owner, or to a substitute.</summary>
+    /// <returns>False if this replica should take the object.</returns>
+    private bool TryForwardToOwner(ObjectKey key, OwnerRow row, OwnedRequest request, KeyVoters voters, bool hasLost)
+    {
+        var active = owners.Table.Find(key);
+        if (active is { IsPreparing: true })
         {
-            Forward(substitute, request);
+            return false;
         }
-        else if (!mayForward && HasIrreplaceableOwner(voters, row.Ballot))
+
+        if (MayForward(request))
+        {
+            // The owner is preferred if it has just won, or if the request must not move the object.
+            hasLost |= active is not null && router.Now < active.BackOffUntil;
+            var isPreferred = hasLost || StaysWithOwner(key, row, request) || IsNew(row);
+            if (MayServe(voters, row.Ballot, isPreferred))
+            {
+                Forward(row.Ballot.Owner, request);
+                CorrectRoute(key, row.Ballot.Owner, request);
+                return true;
+            }
+        }
+
+        if (AppointSubstitute(key, request) is not { } substitute)
+        {
+            return false;
+        }
+
+        Forward(substitute, request);
+        return true;
+    }
+
+    private void Steal(ObjectKey key, OwnerRow row, OwnedRequest request, KeyVoters voters)
+    {
+        var mayForward = MayForward(request);
+        if (!mayForward && HasIrreplaceableOwner(voters, row.Ballot))
         {
             // The request has reached the hop limit, and taking the object would leave it without an owner.
             router.Drop(request);
+            return;
+        }
+
+        // Unless the request must steal, the local acceptor is asked first, because it may know an owner. Without
+        // quorums, only an existing owner can serve the request.
+        var mayHaveUnknownOwner = row.Ballot.IsZero && mayForward;
+        var asksFirst = mayHaveUnknownOwner && (StaysInZone(key, request) || !voters.HasQuorums);
+        owners.Give(key, request, asksFirst ? ServeMode.IfUnknown : ServeMode.Steal);
+        moves.Returns.OnUsed(key);
+    }
+
+    private void RouteToFixedOwner(ObjectKey key, OwnedRequest request, KeyVoters voters, ReplicaId fixedOwner)
+    {
+        var ballot = owners.Table[key].Ballot;
+        if (MayForward(request) && fixedOwner != router.Self)
+        {
+            Forward(fixedOwner, request);
+        }
+        else if (MayForward(request) && HasIrreplaceableOwner(voters, ballot))
+        {
+            // Phase 1 has no quorum, so only the replica that owns the object now can serve it.
+            Forward(ballot.Owner, request);
         }
         else
         {
-            // Unless the request must steal, the local acceptor is asked first, because it may know an owner. Without
-            // quorums, only an existing owner can serve the request.
-            var asksFirst = row.Ballot.IsZero && mayForward && (StaysInZone(key, request) || !voters.HasQuorums);
-            owners.Give(key, request, asksFirst ? ServeMode.IfUnknown : ServeMode.Steal);
-            returns.OnUsed(key);
+            owners.Give(key, request, ServeMode.Steal);
         }
     }
 
@@ -139,7 +187,7 @@ internal sealed class Routes(
     /// <summary>Returns the <see cref="RemoteSubstitute"/>, to which the caller must forward the request.</summary>
     public ReplicaId? AppointSubstitute(ObjectKey key, OwnedRequest request)
     {
-        if (RemoteSubstitute(key, request) is not { } substitute || !moves.TryAwaitSubstitute(key))
+        if (RemoteSubstitute(key, request) is not { } substitute || !moves.Handovers.TryAwaitSubstitute(key))
         {
             return null;
         }
@@ -190,45 +238,7 @@ internal sealed class Routes(
         // the reads, or it would never move to its readers.
         var isServedElsewhere = MayServe(voters, ballot, isPreferred: true)
             || (router.Quorums.IndexOf(ballot.Owner) >= 0 && RemoteSubstitute(key, request) is not null);
-        if (map is not null)
-        {
-            return false;
-        }
-
-        // With steal.adaptive = off, a request normally steals its object, which a quorum read would not do.
-        if (!router.Options.IsAdaptive)
-        {
-            return false;
-        }
-
-        // A stopping replica leaves its requests to its successor.
-        if (router.Neighbours.IsStopping)
-        {
-            return false;
-        }
-
-        // This replica is about to take the object, or is already taking it.
-        if (!isServedElsewhere || owners.Table.Find(key) is { IsPreparing: true })
-        {
-            return false;
-        }
-
-        return reads.Quorum.TryAdd(key, request, ballot.Owner);
-    }
-
-    private void ServeOwned(ObjectKey key, OwnerRow row, OwnedRequest request)
-    {
-        if (!(request.IsRead && reads.TryAddAtRest(key, row, request)))
-        {
-            owners.Give(key, request, ServeMode.IfOwned);
-        }
-
-        if (!request.KeepsOwner && !request.IsResend)
-        {
-            moves.Count(key, row.Ballot, request.Asked);
-        }
-
-        returns.OnUsed(key);
+        return isServedElsewhere && reads.Quorum.TryAdd(key, request, ballot.Owner);
     }
 
     /// <summary>
@@ -326,7 +336,7 @@ internal sealed class Routes(
     /// The owner that the <see cref="PartitionMap"/> assigns, or the replica that has claimed the object for competing
     /// transactions. Null if owners are not fixed.
     /// </summary>
-    public ReplicaId? FixedOwnerOf(ObjectKey key) => map is null
+    public ReplicaId? FixedOwnerOf(ObjectKey key) => router.FixedOwners is not { } map
         ? null
         : router.Contended.ClaimantOf([key], router.Self) ?? map.Home(key, router.VotersOf(key).IsGone);
 

@@ -140,9 +140,3 @@ internal sealed record CoverAdvanced(int Bytes) : INoSerializationVerificationNe
 
 /// <summary>Local learner → sync: the requested checkpoints are durable, and the acceptor has been told.</summary>
 internal sealed record CoverReached(long Token) : INoSerializationVerificationNeeded, IMembershipMessage;
-
-/// <summary>Sync → router: the local acceptor has a row for each object written before the last epoch.</summary>
-internal sealed record OlderObjectsKnown : INoSerializationVerificationNeeded, IMembershipMessage
-{
-    public static readonly OlderObjectsKnown Instance = new();
-}

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
@@ -11,10 +12,9 @@ namespace Paxi.Protocols.WPaxos;
 /// still in transit to it. It keeps voting throughout. Objects move by phase 1 as always, so any step may be lost,
 /// repeated or cut short without affecting safety.
 /// </summary>
-/// <param name="hasFixedOwners">If true, nothing is handed over, because all peers choose the same substitute.</param>
 internal sealed class OrderlyStop(
     RouterContext router, OwnerPool owners, Coordinator coordinator, VoteRounds votes, Announcer announcer,
-    bool hasFixedOwners)
+    OwnerLeases leases)
 {
     /// <summary>The limit for the objects that are handed over. The others move when they are requested.</summary>
     public const int MaxObjects = OwnerTable.MaxRecentReads;
@@ -45,13 +45,31 @@ internal sealed class OrderlyStop(
 
     private bool IsBeforeAnnouncement => _step is Step.EndingTransactions or Step.HandingOver;
 
-    /// <param name="asker">Gets <see cref="HandedOver"/> when the replica can stop without delaying a request.</param>
-    public void Begin(IActorRef asker)
+    public void Receive(object message, IActorRef sender)
     {
+        switch (message)
+        {
+            case HandOver:
+                // Unlike a Handover, which is about one object, this says that the replica is about to stop.
+                Begin(sender);
+                break;
+            case Poll:
+                Advance();
+                break;
+            default:
+                throw new UnreachableException($"{message.GetType().Name} is not a message of an orderly stop");
+        }
+    }
+
+    /// <param name="asker">Gets <see cref="HandedOver"/> when the replica can stop without delaying a request.</param>
+    private void Begin(IActorRef asker)
+    {
+        leases.End();
         _askers.Add(asker);
         if (_step == Step.Running)
         {
-            (_step, _beganAt) = (Step.EndingTransactions, router.Now);
+            _step = Step.EndingTransactions;
+            _beganAt = router.Now;
             router.Neighbours.IsStopping = true;
             router.Timers.StartPeriodicTimer(Poll.Instance, Poll.Instance, s_pollInterval);
         }
@@ -75,7 +93,7 @@ internal sealed class OrderlyStop(
         return IsBeforeAnnouncement;
     }
 
-    public void Advance()
+    private void Advance()
     {
         var groups = router.Neighbours.Groups;
         var hasSuccessor = router.Quorums.IndexOf(router.Self) >= 0
@@ -92,7 +110,9 @@ internal sealed class OrderlyStop(
         {
             _step = Step.HandingOver;
             announcer.AnnounceAll();
-            foreach (var key in owners.Table.RecentlyUsed().Take(hasFixedOwners ? 0 : MaxObjects))
+
+            // With fixed owners, nothing is handed over, because all peers choose the same substitute.
+            foreach (var key in owners.Table.RecentlyUsed().Take(router.FixedOwners is null ? MaxObjects : 0))
             {
                 _toHandOver.Enqueue(key);
             }

@@ -17,6 +17,26 @@ internal sealed record RetainedOwners(
     /// <summary>The parts of the joint rounds in progress, whether or not their actors have proposed them.</summary>
     public Proposal[] Parts { get; init; } = [];
 
+    /// <summary>Collects the state of a router that has stopped.</summary>
+    public static RetainedOwners Of(
+        RouterContext router, OwnerTable table, Announcer announcer, RouterReads reads, RouterMoves moves,
+        Coordinator transactions) =>
+        new(table, router.Neighbours, reads.Leases, router.Contended, router.LastRound, announcer.Unexecuted())
+        {
+            AwayFromHome = moves.Returns.ToArray(),
+            Parts = transactions.PartsInProgress(),
+        };
+
+    /// <summary>Passes the state to the parts of the next router, which already uses <see cref="Table"/>.</summary>
+    public void Restore(RouterContext router, RouterReads reads, RouterMoves moves)
+    {
+        router.LastRound = LastRound;
+        router.Neighbours.Resume(Neighbours);
+        router.Contended.Resume(Contended);
+        reads.Leases.Resume(Leases);
+        Array.ForEach(AwayFromHome, moves.Returns.Postpone);
+    }
+
     /// <summary>
     /// Prepares the owned objects to continue from the learner's executed slots. An owner must never propose two values
     /// for a slot in one ballot, so it gives an object up unless all its later proposals are known.

@@ -73,9 +73,15 @@ internal sealed record ExecutedKnown(
     IReadOnlyList<(ObjectKey Object, OwnedRequest Request)> Reads, IReadOnlyList<(long Slot, bool IsTied)> Objects)
     : INoSerializationVerificationNeeded, IReadMessage;
 
+/// <summary>Sync → router: the local acceptor has a row for each object written before the last epoch.</summary>
+internal sealed record OlderObjectsKnown : INoSerializationVerificationNeeded, IReadMessage
+{
+    public static readonly OlderObjectsKnown Instance = new();
+}
+
 /// <summary>Acceptor → router: another replica reads these objects, whose highest ballots are this replica's.</summary>
 internal sealed record ReadByQuorum(ReplicaId Reader, IReadOnlyList<(ObjectKey Object, Ballot Ballot)> Objects)
-    : INoSerializationVerificationNeeded, IReadMessage;
+    : INoSerializationVerificationNeeded, IMoveMessage;
 
 /// <summary>
 /// Acceptor → learner: continue this scan. A vote is deleted only after its slot is executed, so asking the roles in

@@ -228,7 +228,7 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
 
     private readonly record struct Confirmation(Ballot Ballot, long Round, VoteSet Members);
 
-    private abstract class State;
+    private closed class State;
 
     private sealed class Off : State;
 

@@ -45,6 +45,25 @@ internal sealed class QuorumReads(RouterContext router, OwnerPool owners, Action
     /// <param name="owner">Another member, which may be down.</param>
     public bool TryAdd(ObjectKey key, OwnedRequest request, ReplicaId owner)
     {
+        // With fixed owners, every request goes to its owner. With steal.adaptive = off, a request normally steals its
+        // object, which a quorum read would not do.
+        if (router.FixedOwners is not null || !router.Options.IsAdaptive)
+        {
+            return false;
+        }
+
+        // A stopping replica leaves its requests to its successor.
+        if (router.Neighbours.IsStopping)
+        {
+            return false;
+        }
+
+        // This replica is already taking the object.
+        if (owners.Table.Find(key) is { IsPreparing: true })
+        {
+            return false;
+        }
+
         var voters = router.VotersOf(key);
         if (request.Hops > 0 || owner.Zone == router.Self.Zone || !voters.AllowsQuorumReads)
         {

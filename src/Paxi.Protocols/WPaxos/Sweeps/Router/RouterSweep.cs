@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
@@ -13,7 +14,7 @@ namespace Paxi.Protocols.WPaxos;
 /// are about to be erased, and late duplicates of commands whose key is erased and can no longer deduplicate them. It
 /// also tells clients to replace their sessions before <see cref="ErasedSessions"/> evicts those.
 /// </summary>
-internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
+internal sealed class RouterSweep(ReplicaContext context, OwnerPool owners, int maxSessions)
 {
     /// <summary>
     /// No command has this number. A client that gets it as expired finishes its commands, and opens a new session.
@@ -28,12 +29,25 @@ internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
     /// <summary>
     /// The sessions of erased keys. A new replica has null, and proposes nothing, until it fetches them.
     /// </summary>
-    public ErasedSessions? Sessions { get; set; } = SweepJournal.ReadSessions(context.Store, context.Epoch);
+    private ErasedSessions? _sessions = SweepJournal.ReadSessions(context.Store, context.Epoch);
 
-    public void OnFreeze(Freeze freeze)
+    public void Receive(ISweepMessage message)
     {
-        _frozen.Apply(freeze);
-        context.Role(WPaxosRoles.Acceptor).Tell(freeze, ActorRefs.NoSender);
+        switch (message)
+        {
+            case Freeze freeze:
+                _frozen.Apply(freeze);
+                context.Role(WPaxosRoles.Acceptor).Tell(freeze, ActorRefs.NoSender);
+                break;
+            case ErasedSessionsKnown known:
+                _sessions = known.Sessions;
+                break;
+            case TrimSessions trim:
+                owners.Tell(trim.Object, trim);
+                break;
+            default:
+                throw new UnreachableException($"{message.GetType().Name} is not a message for the router");
+        }
     }
 
     /// <summary>A request for a frozen key is dropped. Its client retries, at once if the epoch ends.</summary>
@@ -43,7 +57,7 @@ internal sealed class SweepFilter(ReplicaContext context, int maxSessions)
     /// <returns>The other commands; null if there are none.</returns>
     public Propose? Admit(Propose propose)
     {
-        if (Sessions is not { } sessions)
+        if (_sessions is not { } sessions)
         {
             TellGateway(new ProposalRefused(propose.Batch, RefusalReason.Overloaded, Leader: null));
             return null;

@@ -11,6 +11,8 @@ internal sealed class Reservations
 
     public Transaction? HolderOf(ObjectKey key) => _holders.GetValueOrDefault(key);
 
+    public bool IsReserved(ObjectKey key) => _holders.ContainsKey(key);
+
     public bool HasQueue(ObjectKey key) => _waiting.GetValueOrDefault(key) is { Count: > 0 };
 
     /// <summary>Returns false and queues the transaction if another one has the object.</summary>

@@ -34,15 +34,17 @@ internal sealed class Coordinator : IAttemptHost
     private readonly PartRecovery _recovery;
     private readonly TwoPhaseCommit _twoPhase;
     private readonly RouterCleanups _cleanups;
+    private long _settled;
+    private long _failed;
 
     public Coordinator(
-        RouterContext router, OwnerPool owners, Routes routes, Reservations reservations, TransactionMoves moves)
+        RouterContext router, OwnerPool owners, Routes routes, Reservations reservations, RouterMoves moves)
     {
         _router = router;
         _owners = owners;
         _reservations = reservations;
-        _moves = moves;
-        _routing = new TransactionRoutes(router, owners, routes, moves);
+        _moves = new TransactionMoves(router.Contended, owners.Table, reservations, moves.Handovers, moves.Returns);
+        _routing = new TransactionRoutes(router, owners, routes, _moves);
         _attempts = new RunningAttempts(router, owners, reservations, _routing);
         _backOffs = new BackOffs(router);
         _rounds = new JointRounds(_attempts, owners);
@@ -55,16 +57,19 @@ internal sealed class Coordinator : IAttemptHost
     }
 
     /// <summary>The number of attempts in progress and of waiting transactions.</summary>
-    public int Count => _attempts.Count + _clients.Queued;
+    private int Count => _attempts.Count + _clients.Queued;
 
     /// <summary>Whether no transaction is under way or waits for another attempt.</summary>
     public bool IsIdle => Count == 0 && _backOffs.IsEmpty;
 
-    public long Committed => _groups.Committed;
-
-    public long Settled { get; private set; }
-
-    public long Failed { get; private set; }
+    public (string, object)[] Status() =>
+    [
+        ("transactions", Count),
+        ("contended", _router.Contended.Count),
+        ("committed", _groups.Committed),
+        ("settled", _settled),
+        ("failed", _failed),
+    ];
 
     /// <summary>The parts of the joint rounds in progress.</summary>
     public Proposal[] PartsInProgress() => [.. _attempts.All.SelectMany(JointRounds.ProposalsOf)];
@@ -151,6 +156,7 @@ internal sealed class Coordinator : IAttemptHost
     /// <summary>Fails the attempts that are past their deadline, and repeats unanswered questions.</summary>
     public void OnTick()
     {
+        _router.Contended.OnTick();
         _clients.OnTick();
         _recovery.OnTick();
 
@@ -214,11 +220,11 @@ internal sealed class Coordinator : IAttemptHost
                 _groups.Begin(group);
                 break;
             case PartSettlement recovery:
-                Settled++;
+                _settled++;
                 _recovery.Begin(recovery);
                 break;
             case TwoPhaseSettlement settlement:
-                Settled++;
+                _settled++;
                 _twoPhase.Begin(settlement);
                 break;
         }
@@ -282,7 +288,7 @@ internal sealed class Coordinator : IAttemptHost
 
     public void Fail(Transaction attempt)
     {
-        Failed++;
+        _failed++;
         End(attempt);
         if (attempt is ClientTransaction group)
         {
