@@ -135,7 +135,7 @@ public sealed class StoredFormatTests
         var release = new Proposal(hold.Places[1] with { Slot = 3 }, hold.Command, hold.Of(ShareKind.Release));
 
         Assert.Null(executor.Execute(release, hold, results: null));
-        Assert.Equal(after.ToArray(), executor.StateOf(key).ToArray());
+        Assert.Equal(after.ToArray(), states.CopyOf(key).ToArray());
     }
 
     [Fact]

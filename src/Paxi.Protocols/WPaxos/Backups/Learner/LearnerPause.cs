@@ -64,7 +64,7 @@ internal sealed class LearnerPause(
     }
 
     /// <summary>The timer message for <see cref="End"/>.</summary>
-    public sealed record Expired : INoSerializationVerificationNeeded
+    public sealed record Expired : INoSerializationVerificationNeeded, ILearnerTimer
     {
         public static readonly Expired Instance = new();
     }

@@ -7,26 +7,45 @@ namespace Paxi.Protocols.WPaxos;
 /// have compared its table with a peer's, and the votes in the journals must have been decided again.
 /// </summary>
 internal sealed class LearnerReadiness(
-    ReplicaContext context, LearnerTable table, ObjectChanges changes, StateFetch fetch, BulkFetch bulk,
-    TableComparer comparer, RecoveredVotes recovered)
+    LearnerContext learner, ExecutedObjects objects, StateFetch fetch, BulkFetch bulk, TableComparer comparer)
 {
+    private readonly ReplicaContext _context = learner.Replica;
+    private readonly RecoveredVotes _recovered = new(learner.Replica, learner.Options, objects.Table);
+
     /// <summary>Set when a full bulk request of objects is missing, and cleared when all have arrived.</summary>
     private bool _isFarBehind;
     private Lag _lag;
 
-    public bool HasCaughtUp { get; set => changes.HasCaughtUp = field = value; }
+    public bool HasCaughtUp
+    {
+        get;
+        set
+        {
+            field = value;
+            objects.Watches.HasCaughtUp = value;
+        }
+    }
+
+    /// <summary>
+    /// All voters begin an epoch together. If they had to catch up again, none of them would serve watches. So a voter
+    /// that had caught up in the previous epoch still counts as caught up.
+    /// </summary>
+    public bool WasCaughtUp =>
+        _context.IsNextEpoch && IsVoter && (objects.Watches.HasCaughtUp || TableKnown.HadCaughtUp(_context));
+
+    private bool IsVoter => _context.Quorums.IndexOf(_context.Self) >= 0;
 
     private bool HasMissedMany => _isFarBehind && bulk.Missed.AreMany;
 
     /// <summary>Whether a sweep of this urgency must wait, because it would interrupt the catch-up.</summary>
     public bool DelaysSweep(bool isUrgent) =>
-        !HasCaughtUp || (isUrgent ? HasMissedMany : _isFarBehind) || !recovered.AreSettled;
+        !HasCaughtUp || (isUrgent ? HasMissedMany : _isFarBehind) || !_recovered.AreSettled;
 
     public void Start()
     {
         if (!HasCaughtUp)
         {
-            recovered.Load();
+            _recovered.Load();
         }
     }
 
@@ -35,10 +54,10 @@ internal sealed class LearnerReadiness(
     {
         if (query.HasCompared)
         {
-            recovered.Settle(query.Reached, now);
+            _recovered.Settle(query.Reached, now);
         }
 
-        if (query.HasCompared && !HasCaughtUp && recovered.AreSettled && query.HavePeersSettled)
+        if (query.HasCompared && !HasCaughtUp && _recovered.AreSettled && query.HavePeersSettled)
         {
             HasCaughtUp = true;
         }
@@ -51,7 +70,7 @@ internal sealed class LearnerReadiness(
         }
 
         _lag = bulk.Missed.Measure(query, bulk.Wants, now);
-        if (context.Quorums.IndexOf(context.Self) >= 0)
+        if (IsVoter)
         {
             // Only a voter receives heartbeats, so only a voter can tell that a source is lost.
             bulk.DropLostSources(query.Reached);
@@ -59,6 +78,6 @@ internal sealed class LearnerReadiness(
     }
 
     public TableKnown Summary() =>
-        new(table.Objects, table.Digest, HasCaughtUp, fetch.Dropped + bulk.Dropped, recovered.AreSettled,
-            HasMissedMany ? Lag.NotReady : _lag);
+        new(objects.Table.Objects, objects.Table.Digest, HasCaughtUp, fetch.Dropped + bulk.Dropped,
+            _recovered.AreSettled, HasMissedMany ? Lag.NotReady : _lag);
 }

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -15,7 +14,7 @@ namespace Paxi.Protocols.WPaxos;
 /// </code>
 /// </summary>
 internal sealed class InOrderExecutor(
-    ReplicaContext context, LearnerTable table, LearnerStates states, LearnerCatchUp catchUp, IActorRef self)
+    LearnerContext learner, LearnerTable table, StateUpdater updater, LearnerCatchUp catchUp) : IStateInstaller
 {
     private readonly WaitingProposals _waiting = new();
 
@@ -29,9 +28,10 @@ internal sealed class InOrderExecutor(
 
     public int WaitingCount => _waiting.Count;
 
-    public void OnExecute(ExecuteDecided execute)
+    public void OnDecided(ExecuteDecided execute)
     {
-        (execute.IsReceived, _expectedResults) = (true, 0);
+        execute.IsReceived = true;
+        _expectedResults = 0;
         for (var index = 0; execute.IsOwn && index < execute.Proposals.Count; index++)
         {
             _expectedResults += execute.Proposals[index].Batch.Count;
@@ -43,27 +43,6 @@ internal sealed class InOrderExecutor(
         }
 
         Flush();
-    }
-
-    public void OnState(ObjectState state)
-    {
-        catchUp.OnArrived(state);
-        if (TryRestore(state))
-        {
-            Flush();
-            catchUp.OnRestored(state);
-        }
-    }
-
-    public void OnBulkStates(BulkStates answer)
-    {
-        foreach (var state in answer.States)
-        {
-            TryRestore(state);
-        }
-
-        Flush();
-        catchUp.OnRestored(answer);
     }
 
     private void ExecuteOrQueue(Proposal proposal, bool isOwn)
@@ -92,7 +71,7 @@ internal sealed class InOrderExecutor(
             _resultPlace = proposal.Place;
         }
 
-        states.Execute(proposal, isOwn ? _results : null);
+        updater.Execute(proposal, isOwn ? _results : null);
     }
 
     private void ExecuteQueued(ObjectKey key)
@@ -109,8 +88,8 @@ internal sealed class InOrderExecutor(
         }
     }
 
-    /// <summary>Restores the state if it is newer than the local one. Returns false if it is not valid.</summary>
-    private bool TryRestore(ObjectState state)
+    /// <summary>A peer's state replaces the missing slots, so the queued ones after it can be executed.</summary>
+    public bool TryRestore(ObjectState state)
     {
         var place = state.Place;
         var isValid = place.Slot is >= 1 and <= Validation.MaxSlot && place.Ballot.Counter < Ballot.LargestCounter;
@@ -119,7 +98,7 @@ internal sealed class InOrderExecutor(
             return isValid;
         }
 
-        if (!states.TryRestore(state))
+        if (!updater.TryRestore(state))
         {
             return false;
         }
@@ -129,7 +108,8 @@ internal sealed class InOrderExecutor(
         return true;
     }
 
-    private void Flush()
+    /// <summary>Sends the results, and reports the progress, that the current message has produced.</summary>
+    public void Flush()
     {
         if (_results is { } results)
         {
@@ -137,17 +117,17 @@ internal sealed class InOrderExecutor(
             var blocks = results.ToBlocks();
             if (blocks.Length > 0)
             {
-                context.Role(KernelRoles.Gateway)
-                    .Tell(new Executed(_resultPlace.Slot, _resultPlace.Ballot, _resultPlace.Slot, blocks), self);
+                var slot = _resultPlace.Slot;
+                learner.Tell(KernelRoles.Gateway, new Executed(slot, _resultPlace.Ballot, slot, blocks));
             }
         }
 
         if (_caughtUpTo.Count > 0)
         {
-            context.Role(WPaxosRoles.Acceptor).Tell(new DecidedHere([.. _caughtUpTo]), self);
+            learner.Tell(WPaxosRoles.Acceptor, new DecidedHere([.. _caughtUpTo]));
             _caughtUpTo.Clear();
         }
 
-        states.Flush();
+        updater.Flush();
     }
 }

@@ -22,8 +22,7 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 /// <param name="self">The learner, which passes the journal's answers to <see cref="OnPersisted"/>.</param>
 internal sealed class Checkpointer(
-    ReplicaContext context, WPaxosOptions options, LearnerTable table, ObjectStates states, Ties ties,
-    Receipts receipts, ExecutedLog log, IActorRef self)
+    ReplicaContext context, WPaxosOptions options, ExecutedObjects objects, ExecutedLog log, IActorRef self)
 {
     /// <summary>Only one slice of this many objects is written at a time, so that votes are not starved.</summary>
     private const int MaxPerSlice = 512;
@@ -49,6 +48,7 @@ internal sealed class Checkpointer(
 
     private static readonly TimeSpan s_maxDelay = TimeSpan.FromSeconds(2);
 
+    private readonly LearnerTable _table = objects.Table;
     private readonly Queue<ObjectKey> _dirty = new();
 
     /// <summary>
@@ -113,13 +113,13 @@ internal sealed class Checkpointer(
     /// </summary>
     public void OnResultsExpired(ObjectKey key, TimeSpan now)
     {
-        if (MayLog && !table.IsDirty(key))
+        if (MayLog && !_table.IsDirty(key))
         {
             log.MarkBehind(key, now);
             return;
         }
 
-        MarkDirty(table.Find(key));
+        MarkDirty(_table.Find(key));
         _rewriteAt ??= now + options.ResultRetention;
     }
 
@@ -164,7 +164,7 @@ internal sealed class Checkpointer(
         var writing = log.Unwritten.Concat(_writing?.Places ?? []).Select(static place => place.Object).ToHashSet();
         foreach (var place in cover.Places)
         {
-            if (table.Executed(place.Object) < place.Slot || table.IsDirty(place.Object)
+            if (_table.Executed(place.Object) < place.Slot || _table.IsDirty(place.Object)
                 || writing.Contains(place.Object))
             {
                 open[place.Object] = place.Slot;
@@ -315,9 +315,9 @@ internal sealed class Checkpointer(
     /// <summary>Advances the table to this slot, and queues the object for the next checkpoint.</summary>
     private void MarkDirty(Place place)
     {
-        if (table.Advance(place, isDirty: true))
+        if (_table.Advance(place, isDirty: true))
         {
-            _dirty.Enqueue(table.Intern(place.Object));
+            _dirty.Enqueue(_table.Intern(place.Object));
         }
     }
 
@@ -346,7 +346,7 @@ internal sealed class Checkpointer(
     }
 
     private JournalWrite CheckpointAt(Place place) =>
-        WPaxosJournal.State(place, states, new StateHeader(ties.Of(place.Object), receipts.Of(place.Object)));
+        WPaxosJournal.State(place, objects.States, objects.HeaderOf(place.Object));
 
     /// <summary>Takes the states of the objects that have been dirty longest, and marks those objects clean.</summary>
     private (List<Place> Places, List<JournalWrite> Writes) TakeDirty(int max)
@@ -354,7 +354,7 @@ internal sealed class Checkpointer(
         var (places, writes, bytes) = (new List<Place>(), new List<JournalWrite>(), 0);
         while (places.Count < max && bytes < MaxSliceBytes)
         {
-            var place = table.Clean(_dirty.Dequeue());
+            var place = _table.Clean(_dirty.Dequeue());
             var write = CheckpointAt(place);
             bytes += write.Value.Length;
             log.OnCheckpoint(write.Value.Length);

@@ -9,23 +9,24 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>Expires the command results that objects keep to answer retries, which bounds their memory.</summary>
 internal sealed class ObjectResults
 {
-    private readonly ReplicaContext _context;
+    private readonly LearnerContext _learner;
     private readonly TimeSpan _retention;
     private readonly ObjectStates _states;
     private readonly Checkpointer _checkpointer;
-    private readonly IWithTimers _role;
-    private readonly ITimeProvider _clock;
     private readonly TimeSpan _firstDelay;
 
     /// <summary>The request that waits until all results are dropped. A replica has one compactor.</summary>
     private (CheckpointRequest Request, IActorRef Sender)? _erasure;
 
     /// <param name="retained">The expiry schedule of the previous epoch, if its states were kept in memory.</param>
-    public ObjectResults(ReplicaContext context, WPaxosOptions options, ObjectStates states, Checkpointer checkpointer,
-        IWithTimers role, ITimeProvider clock, ResultExpiry? retained)
+    public ObjectResults(LearnerContext learner, ObjectStates states, Checkpointer checkpointer, ResultExpiry? retained)
     {
-        (_context, _retention, _states) = (context, options.ResultRetention, states);
-        (_checkpointer, _role, _clock) = (checkpointer, role, clock);
+        // The schedule outlives the actor, so its function must refer only to the clock.
+        var clock = learner.Clock;
+        _learner = learner;
+        _retention = learner.Options.ResultRetention;
+        _states = states;
+        _checkpointer = checkpointer;
         Expiry = retained ?? new ResultExpiry(_retention, () => clock.MonotonicClock, Expire);
         Expiry.Expire = Expire;
         _firstDelay = retained is null ? _retention : ResultExpiry.IntervalOf(_retention);
@@ -33,7 +34,7 @@ internal sealed class ObjectResults
 
     public ResultExpiry Expiry { get; }
 
-    public void Start() => _role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, _firstDelay);
+    public void Start() => _learner.Role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, _firstDelay);
 
     /// <summary>Call this after each change of the object's state.</summary>
     public void Track(ObjectKey key) => Expiry.Note(key, _states.ResultBytes(key));
@@ -55,14 +56,14 @@ internal sealed class ObjectResults
             _checkpointer.OnRequest(request, sender);
         }
 
-        _checkpointer.RewriteIfDue(_clock.MonotonicClock);
+        _checkpointer.RewriteIfDue(_learner.Now);
         var pause = Expiry.IsDue ? TimeSpan.FromMilliseconds(1) : ResultExpiry.IntervalOf(_retention);
-        _role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, pause);
+        _learner.Role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, pause);
     }
 
     /// <summary>
     /// Expires results early if they take too much memory. Do not call this while a slot is executed, because
-    /// <see cref="SlotExecutor"/> temporarily replaces the states of a transaction's objects.
+    /// <see cref="TwoPhaseExecutor"/> temporarily replaces the states of a transaction's objects.
     /// </summary>
     public void Limit()
     {
@@ -76,7 +77,7 @@ internal sealed class ObjectResults
     {
         if (Expiry.Run() is > 0 and var bytes)
         {
-            _context.Observer.ResultsExpired(_context.Self, bytes);
+            _learner.Replica.Observer.ResultsExpired(_learner.Replica.Self, bytes);
         }
     }
 
@@ -85,13 +86,13 @@ internal sealed class ObjectResults
         _states.ExpireResults(key, mark);
         if (mark.DroppedBytes > 0)
         {
-            _checkpointer.OnResultsExpired(key, _clock.MonotonicClock);
+            _checkpointer.OnResultsExpired(key, _learner.Now);
         }
 
         return 0;
     }
 
-    internal sealed record ExpiryDue : INoSerializationVerificationNeeded
+    internal sealed record ExpiryDue : INoSerializationVerificationNeeded, IStorageMessage, ILearnerTimer
     {
         public static readonly ExpiryDue Instance = new();
     }

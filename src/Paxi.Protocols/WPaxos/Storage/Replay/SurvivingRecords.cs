@@ -57,7 +57,7 @@ internal static class SurvivingRecords
     {
         foreach (var vote in log)
         {
-            if (vote.Place.Slot != ++executed || !SlotExecutor.MayFollow(tie, vote.Share))
+            if (vote.Place.Slot != ++executed || !TwoPhaseExecutor.MayFollow(tie, vote.Share))
             {
                 yield break;
             }

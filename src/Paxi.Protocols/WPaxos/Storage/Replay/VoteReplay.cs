@@ -49,7 +49,7 @@ internal sealed class VoteReplay(ObjectStates states, Action<Proposal>? onExecut
     public bool TryExecute(Proposal vote, Func<TransactionId, bool> isCommitted)
     {
         var (last, tie) = Objects.GetValueOrDefault(vote.Place.Object);
-        if (vote.Place.Slot != last.Slot + 1 || !SlotExecutor.MayFollow(tie, vote.Share))
+        if (vote.Place.Slot != last.Slot + 1 || !TwoPhaseExecutor.MayFollow(tie, vote.Share))
         {
             return false;
         }

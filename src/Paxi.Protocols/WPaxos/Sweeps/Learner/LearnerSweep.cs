@@ -1,32 +1,120 @@
 using Akka.Actor;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Protocols.Common;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>The state that a learner passes in memory to the learner of the next epoch.</summary>
-/// <param name="HasMissedChanges">Whether it had not executed all slots of the erased keys.</param>
-internal sealed record RetainedLearner(
-    ObjectStates States, LearnerTable Table, Ties Ties, Receipts Receipts, ResultExpiry Expiry, DeadKeys DeadKeys,
-    IdleSessions Idle, ExecutedLog Log, List<FrozenLog> Erased, bool HasMissedChanges);
-
 /// <summary>
-/// The learner's part in a sweep, the garbage collection of dead keys (SweepMessages.cs). Keys are erased between two
-/// epochs, so this class also passes the learner's tables to the next epoch.
+/// The learner's part in garbage collection. It finds dead keys and idle sessions for a sweep (SweepMessages.cs), and
+/// erases the swept keys when the next epoch begins. It also has the excess old versions of keys trimmed.
 /// </summary>
-internal sealed class LearnerSweep(
-    ReplicaContext context, ObjectStates states, LearnerTable table, Ties ties, Receipts receipts, DeadKeys dead,
-    IdleSessions idle)
+internal sealed class LearnerSweep
 {
-    public void OnQuery(DeadKeysQuery query, bool isCatchingUp, TimeSpan now)
+    private readonly LearnerContext _learner;
+    private readonly ExecutedObjects _objects;
+    private readonly LearnerReadiness _readiness;
+    private readonly DeadKeys _dead;
+    private readonly IdleSessions _idle;
+    private readonly KeyTrimmer _trimmer;
+
+    public LearnerSweep(LearnerContext learner, ExecutedObjects objects, LearnerCatchUp catchUp)
     {
+        var retained = RetainedTables.Take<RetainedGarbage>(learner.Replica);
+        _learner = learner;
+        _objects = objects;
+        _readiness = catchUp.Readiness;
+        _dead = retained?.Dead ?? new DeadKeys(learner.Options, objects.States);
+        _idle = retained?.Idle ?? new IdleSessions(learner.Options, objects.States);
+        _trimmer = new KeyTrimmer(learner.Replica, key => (Table.Executed(key), Table.Find(key).Ballot.Owner));
+    }
+
+    private LearnerTable Table => _objects.Table;
+
+    public void Receive(ISweepMessage message)
+    {
+        switch (message)
+        {
+            case DeadKeysQuery query:
+                OnQuery(query);
+                break;
+            case Freeze freeze:
+                OnFreeze(freeze);
+                break;
+            default:
+                _learner.Unhandled(message);
+                break;
+        }
+    }
+
+    public void OnLoaded(ObjectKey key) => _dead.Note(key, _learner.Now);
+
+    /// <summary>Call this after each change of an object's state.</summary>
+    public void OnChanged(Place place, TimeSpan now)
+    {
+        _dead.Note(place.Object, now);
+        _idle.OnExecuted(_learner.Replica, place, now);
+    }
+
+    /// <summary>Call this after <see cref="OnChanged"/>. The commands tell which results their clients have.</summary>
+    public void OnExecuted(Batch commands) => _dead.Note(commands);
+
+    /// <summary>Asks for a sweep if enough sessions are idle. Call it with each heartbeat.</summary>
+    public void RetireIdleSessions()
+    {
+        if (!_readiness.DelaysSweep(isUrgent: false))
+        {
+            _idle.RequestSweepIfDue(_learner.Replica, _learner.Now);
+        }
+    }
+
+    /// <summary>Checks some more keys for excess versions. Call it with each heartbeat.</summary>
+    /// <param name="reached">The members with which this replica exchanges messages.</param>
+    public void TrimOldVersions(VoteSet reached)
+    {
+        if (_readiness.HasCaughtUp)
+        {
+            _trimmer.Step(_learner.Now, reached);
+        }
+    }
+
+    public void KeepForNextEpoch() => RetainedTables.Keep(_learner.Replica, new RetainedGarbage(_dead, _idle));
+
+    /// <summary>Removes the erased keys from the states that the previous learner has kept.</summary>
+    public void Resume(RetainedLearner retained)
+    {
+        var watches = _objects.Watches;
+        _idle.OnEpoch(_learner.Replica.Epoch.Generation.SweepId);
+        foreach (var (key, _, _) in retained.Erased)
+        {
+            if (!retained.HasMissedChanges)
+            {
+                watches.Before(key);
+            }
+
+            _objects.States.Erase(key);
+            watches.After(key);
+            _dead.Remove(key);
+            _objects.Receipts.Replace(key, []);
+        }
+
+        if (retained.HasMissedChanges)
+        {
+            watches.ReportGap();
+        }
+    }
+
+    private void OnQuery(DeadKeysQuery query)
+    {
+        var isCatchingUp = _readiness.DelaysSweep(query.IsUrgent);
+
         // The learner may have fetched a key that the acceptor still considers unwritten.
-        var unwritten = query.Unwritten!.Keys.Where(key => table.Executed(key.Key) == 0);
-        var keys = dead.List(query, table, now).Concat(unwritten).Take(DeadKeysKnown.MaxKeys + 1).ToList();
+        var unwritten = query.Unwritten!.Keys.Where(key => Table.Executed(key.Key) == 0);
+        var keys = _dead.List(query, Table, _learner.Now).Concat(unwritten).Take(DeadKeysKnown.MaxKeys + 1).ToList();
         var count = WPaxosWire.CountFitting(
             keys, 0, DeadKeysKnown.MaxKeys, DeadKeysKnown.MaxNameBytes, static key => WPaxosWire.SizeOf(key.Place));
-        TellSweeper(new DeadKeysKnown(dead.Bytes + query.Unwritten.Bytes, keys[..count], isCatchingUp)
+        TellSweeper(new DeadKeysKnown(_dead.Bytes + query.Unwritten.Bytes, keys[..count], isCatchingUp)
         {
             IsFull = count < keys.Count,
         });
@@ -35,75 +123,30 @@ internal sealed class LearnerSweep(
     /// <summary>
     /// Accepts the candidates that are dead at the driver's slot, and are in no unfinished transaction.
     /// </summary>
-    public void OnFreeze(Freeze freeze)
+    private void OnFreeze(Freeze freeze)
     {
         if (freeze.Token is SweepStep { Seals: true } seal)
         {
-            idle.OnSealed(seal);
+            _idle.OnSealed(seal);
         }
 
-        var tied = freeze.Tying.Where(vote => vote.Place.Slot > table.Executed(vote.Place.Object))
+        var states = _objects.States;
+        var ties = _objects.Ties;
+        var tied = freeze.Tying.Where(vote => vote.Place.Slot > Table.Executed(vote.Place.Object))
             .Select(static vote => vote.Share).Concat(ties.Objects.Select(ties.Of))
-            .SelectMany(static share => share!.Objects()).Concat(receipts.Named()).ToHashSet();
+            .SelectMany(static share => share!.Objects()).Concat(_objects.Receipts.Named()).ToHashSet();
         FrozenLog[] logs =
         [
-            .. freeze.Candidates.Where(log => table.Executed(log.Key) == log.Last && !tied.Contains(log.Key)
+            .. freeze.Candidates.Where(log => Table.Executed(log.Key) == log.Last && !tied.Contains(log.Key)
                 && states.ErasableBytes(log.Key) is not null).DistinctBy(static log => log.Key),
         ];
         TellSweeper(new Frozen(
             freeze.Token, logs.ToDictionary(static log => log.Key, log => (log, states.RemainsOf(log.Key))),
-            freeze.Kind == FreezeKind.Seal ? [.. dead.Sessions] : [], freeze.LeasesEndAt));
+            freeze.Kind == FreezeKind.Seal ? [.. _dead.Sessions] : [], freeze.LeasesEndAt));
     }
 
-    /// <summary>At the end of an epoch, writes the changed states and keeps the tables for the next learner.</summary>
-    /// <returns>False if too many keys were erased, so that the next roles must start from the journal.</returns>
-    public bool TryKeep(Checkpointer checkpointer, ResultExpiry expiry, ExecutedLog log)
-    {
-        var erased = SweepJournal.ErasedBy(context.Store, context.NextEpoch!.Generation);
-        checkpointer.WriteAllAtEnd(except: erased?.Select(static frozen => frozen.Key).ToHashSet());
-        if (erased is null)
-        {
-            return false;
-        }
+    private void TellSweeper(object message) =>
+        _learner.Replica.Role(WPaxosRoles.Sweeper).Tell(message, ActorRefs.NoSender);
 
-        var hasMissed = erased.Exists(frozen => table.Executed(frozen.Key) != frozen.Last)
-            || context.NextEpoch.Generation.Number > context.Epoch.Generation.Number + 1;
-        RetainedTables.Permit(context);
-        RetainedTables.Keep(context, table);
-        RetainedTables.Keep(
-            context, new RetainedLearner(states, table, ties, receipts, expiry, dead, idle, log, erased, hasMissed));
-        return true;
-    }
-
-    /// <summary>Continues with the kept states, without those of the erased keys.</summary>
-    public void Resume(RetainedLearner retained, ObjectChanges changes)
-    {
-        idle.OnEpoch(context.Epoch.Generation.SweepId);
-        foreach (var (key, _, _) in retained.Erased)
-        {
-            if (!retained.HasMissedChanges)
-            {
-                changes.Before(key);
-            }
-
-            states.Erase(key);
-            changes.After(key);
-            dead.Remove(key);
-            receipts.Replace(key, []);
-            retained.Expiry.Note(key, 0);
-        }
-
-        if (retained.HasMissedChanges)
-        {
-            changes.ReportGap();
-        }
-
-        // A replica that lags may have had a tie in an erased key.
-        foreach (var key in retained.Ties.Objects.Where(key => table.Executed(key) > 0))
-        {
-            ties.Set(key, retained.Ties.Of(key));
-        }
-    }
-
-    private void TellSweeper(object message) => context.Role(WPaxosRoles.Sweeper).Tell(message, ActorRefs.NoSender);
+    private sealed record RetainedGarbage(DeadKeys Dead, IdleSessions Idle);
 }

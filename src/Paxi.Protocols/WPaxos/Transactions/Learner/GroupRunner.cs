@@ -7,7 +7,7 @@ namespace Paxi.Protocols.WPaxos;
 /// Executes a group of transactions as a dry run, and reports their changes and results. It stops at the first one that
 /// does not fit, so that a large transaction fails no other one. See "Transactions" in TransactionMessages.cs.
 /// </summary>
-internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, SlotExecutor executor)
+internal sealed class GroupRunner(ReplicaContext context, ObjectStates states)
 {
     /// <summary>The limit for the changes and results of several transactions. A single one may exceed it.</summary>
     private const int MaxGroupBytes = 1 << 20;
@@ -20,7 +20,7 @@ internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, S
     {
         ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
         var tried = new GroupTried(query.Id.Number, objects.Length);
-        var saved = new SavedStates(states, executor);
+        var saved = new SavedStates(states);
         var bytes = 0L;
         foreach (var (keys, command) in query.Transactions.TakeWhile(_ => saved.CopiedBytes <= MaxCopiedBytes))
         {
@@ -55,7 +55,7 @@ internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, S
         + $"their current values may total {maxBytes >> 20} MiB, so use fewer in one transaction";
 
     /// <summary>The states from before the dry run, of only those objects that it has reached.</summary>
-    private sealed class SavedStates(ObjectStates states, SlotExecutor executor)
+    private sealed class SavedStates(ObjectStates states)
     {
         private readonly OrderedDictionary<ObjectKey, ReadOnlyMemory<byte>> _before = [];
 
@@ -66,7 +66,7 @@ internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, S
         {
             foreach (var key in objects)
             {
-                var state = executor.StateOf(key);
+                var state = states.CopyOf(key);
                 _before.TryAdd(key, state);
                 CopiedBytes += state.Length;
                 maxValueBytes -= states.CountValueBytes(state);
@@ -79,6 +79,12 @@ internal sealed class GroupRunner(ReplicaContext context, ObjectStates states, S
             return true;
         }
 
-        public void Restore() => executor.Replace([.. _before.Keys], [.. _before.Values]);
+        public void Restore()
+        {
+            foreach (var (key, state) in _before)
+            {
+                states.ReadObject(key, state);
+            }
+        }
     }
 }

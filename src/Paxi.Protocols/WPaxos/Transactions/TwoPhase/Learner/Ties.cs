@@ -43,6 +43,16 @@ internal sealed class Ties(
         }
     }
 
+    /// <summary>Takes over the ties of the previous epoch's learner, with new deadlines.</summary>
+    public void Resume(Ties previous)
+    {
+        // A replica that lags may have had a tie in a key that is now erased.
+        foreach (var key in previous.Objects.Where(key => table.Executed(key) > 0))
+        {
+            Set(key, previous.Of(key));
+        }
+    }
+
     public void CheckDeadlines()
     {
         var unsettled = new List<(ObjectKey, Ballot)>();
@@ -79,7 +89,7 @@ internal sealed class Ties(
         clock.MonotonicClock + (4 * options.ElectionTimeout * (1 + _random.NextDouble()));
 
     /// <summary>The timer message for <see cref="CheckDeadlines"/>.</summary>
-    public sealed record CheckDue : INoSerializationVerificationNeeded
+    public sealed record CheckDue : INoSerializationVerificationNeeded, ITransactionMessage, ILearnerTimer
     {
         public static readonly CheckDue Instance = new();
     }
