@@ -2,7 +2,6 @@ using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
@@ -15,8 +14,7 @@ internal static class PartialCluster
     public static void StartWithOnly(this SimulatedCluster cluster, params ReplicaId[] founders)
     {
         var random = cluster.World.Random.Fork($"founders at {cluster.World.Now}");
-        var level = cluster.Protocol.Promises.LimitsVersions ? FeatureLevel.WriteLimits : FeatureLevel.Extended;
-        var features = new BootstrapFeatures(level, Version: 0);
+        var features = new BootstrapFeatures(cluster.Protocol.Promises.StoreLevel, Version: 0);
         var journals = founders.ToDictionary(static id => id, _ => features.NewId(random));
         var voters = cluster.Files.TryGetValue(founders[0], out var listed) ? listed : cluster.Replicas;
         var epoch = ReplicaStart.ConfiguredEpoch(cluster.Protocol, voters, cluster.Settings) with

@@ -93,9 +93,6 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
             case FinishUpgrade:
                 _parts.Upgrade.OnRequest(ReplyToSender());
                 break;
-            case WriteLimitsDecided decided:
-                _parts.Upgrade.OnDecided(decided);
-                break;
             case LeaseWanted wanted:
                 _parts.Leases.Acquire(wanted.Number, ReplyToSender());
                 break;

@@ -22,13 +22,18 @@ internal sealed class CommandAdmission(
     Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
     : AdmissionFilter(pass, answer, actor.System.Clock())
 {
+    /// <summary>Shorter than a client's retry interval, because a retry would make a refusal uncertain.</summary>
+    private static readonly TimeSpan HoldTimeout = TimeSpan.FromMilliseconds(300);
+
     /// <summary>For this long after its start, a replica may simply not have heard from its peers yet.</summary>
     private static readonly TimeSpan StartupGrace = TimeSpan.FromSeconds(3);
 
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
 
-    /// <summary>Answers other gateways that this replica has no key-value store.</summary>
-    private readonly FeatureNegotiation _agreement = new(context, actor.Self, agrees: false, actor.System.Clock());
+    /// <summary>The blocks that wait for the peers to report their versions. Each has its own timer.</summary>
+    private readonly BoundedQueue<IncomingBatch> _waiting = new(maxBytes: 16 << 20, maxAge: HoldTimeout);
+
+    private bool AwaitsVersions => monitor.Age < StartupGrace && _peers.Any(peer => monitor.VersionOf(peer) is null);
 
     public override void Take(IncomingBatch batch)
     {
@@ -61,11 +66,11 @@ internal sealed class CommandAdmission(
     {
         if (message is LevelAgreementNote note)
         {
-            _agreement.Take(note);
+            note.Answer(context, LevelAgreement.Withheld);
         }
-        else if (message is HoldExpired && TakeWaiting(TimeSpan.MaxValue) is { } batch)
+        else if (message is HoldExpired && _waiting.Count > 0)
         {
-            Sort(batch);
+            Sort(_waiting.Take());
         }
     }
 
@@ -128,11 +133,10 @@ internal sealed class CommandAdmission(
         {
             Pass(batch);
         }
-        else if (batch.Hops == 0 && monitor.Age < StartupGrace && HasRoom
-            && _peers.Any(peer => monitor.VersionOf(peer) is null))
+        else if (batch.Hops == 0 && AwaitsVersions && !_waiting.IsFull)
         {
             var expired = new HoldExpired();
-            Hold(batch);
+            _waiting.Add(batch, batch.Payload.Length, now: Time.MonotonicClock);
             gateway.Timers.StartSingleTimer(expired, expired, HoldTimeout);
         }
         else

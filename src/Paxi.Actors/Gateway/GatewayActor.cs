@@ -25,7 +25,7 @@ namespace Paxi.Actors.Gateway;
 ///                LargeRequestBudget  defers a large block while too many others are unanswered
 /// 2. Watches     HeldWatches         holds the reads of watches until a key changes; they continue at stage 4
 /// 3. Quota       QuotaAdmission      refuses writes for which the store has no room
-/// 4. Admission   StoreAdmission, or  refuses or briefly holds commands that not all voters support, and passes
+/// 4. Admission   StoreAdmission, or  refuses commands that the protocol or the state machine lacks, and passes
 ///                CommandAdmission    scans to RangeScans if there is no total order
 /// 5. Routing     RequestRouter       passes the block to a local role or to another gateway, or holds it
 /// 6. Replies     ReplyRouter         delivers the results to the client, or to the gateway that it contacted
@@ -85,13 +85,13 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
             ? new QuotaAdmission(context, protocol, quota, this, Context, _admission.Take, _router.RefuseCommands)
             : null;
         _watches = protocol.Promises is { OneLog: true } or { WatchesKeys: true } && context.StoreMonitor is { } store
-            ? new HeldWatches(context, store, this, Context, _admission.Take, _replies, protocol.Promises.OneLog)
+            ? new HeldWatches(context, store, this, Context, _admission.Take, _replies, protocol.Promises)
             : null;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private RangeScans Scans => field ??= new RangeScans(_context, _replies, this, Context);
+    private RangeScans Scans => field ??= new RangeScans(_context, _protocol.Promises, _replies, this, Context);
 
     private HealthProbes Probes => field ??= new HealthProbes(_context, _protocol, _context.MachineMonitor!, _router);
 
@@ -207,8 +207,6 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
                 break;
             case Persisted { Token: ChangeQuota change }:
                 _quota?.Cluster.OnPersisted(change);
-                break;
-            case Persisted:
                 break;
             case RangeQuestion question:
                 Scans.OnQuestion(question);
@@ -445,7 +443,6 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
     /// </summary>
     private void InterruptAndStop()
     {
-        _admission.Interrupt();
         _watches?.Interrupt();
         _replies.Interrupt();
         Context.Stop(Self);

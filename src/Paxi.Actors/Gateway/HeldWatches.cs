@@ -22,7 +22,7 @@ namespace Paxi.Actors.Gateway;
 /// <param name="replies">Answers the client directly.</param>
 internal sealed class HeldWatches(
     ReplicaContext context, StoreMonitor store, IWithTimers gateway, IActorContext actor, Action<IncomingBatch> pass,
-    ReplyRouter replies, bool hasOneLog)
+    ReplyRouter replies, ProtocolPromises promises)
 {
     private const int TicksPerPeerRound = 10;
 
@@ -60,7 +60,7 @@ internal sealed class HeldWatches(
             }
 
             var reads = StatusEntry(StatusKeys.WatchReads, _held.Count);
-            if (!hasOneLog)
+            if (!promises.OneLog)
             {
                 return [reads];
             }
@@ -146,16 +146,17 @@ internal sealed class HeldWatches(
         }
 
         box.Value = null;
-        _feed = kept with { Peers = new PeerProgress(context, (ulong)Random.NextInt64(), hasOneLog) };
+        _feed = kept with { Peers = new PeerProgress(context, (ulong)Random.NextInt64(), promises.OneLog) };
         _ticks = kept.IdleFor;
         store.Feed.PassTo(_self);
         gateway.Timers.StartPeriodicTimer(WatchSignal.Due, WatchSignal.Due, s_tick);
         ReadFeed(_feed);
     }
 
+    /// <summary>Only a protocol with levels can keep its states for the next epoch, and with them the feed.</summary>
     public void Stop()
     {
-        if (_feed is { Pages: not null } && context.NextEpoch is { Placement: not null } or { Level: > 0 })
+        if (_feed is { Pages: not null } && context.NextEpoch is not null && promises.HasLevels)
         {
             var kept = _feed with { IdleFor = _ticks - _lastReadTick };
             context.KeepForNextEpoch(nameof(OpenFeed), new StrongBox<OpenFeed?>(kept));
@@ -238,10 +239,10 @@ internal sealed class HeldWatches(
     private OpenFeed OpenNewFeed()
     {
         // The time distinguishes feeds even if the generator repeats after a restart.
-        var start = hasOneLog ? store.Revision + 1 : Random.NextInt64(1L << 60) + _time.Now.UtcTicks;
+        var start = promises.OneLog ? store.Revision + 1 : Random.NextInt64(1L << 60) + _time.Now.UtcTicks;
         var feed = new OpenFeed(
-            new PeerProgress(context, (ulong)Random.NextInt64(), hasOneLog),
-            hasOneLog ? null : new KeyChangePages(context.Self, start, context.Contact))
+            new PeerProgress(context, (ulong)Random.NextInt64(), promises.OneLog),
+            promises.OneLog ? null : new KeyChangePages(context.Self, start, context.Contact))
         {
             Recent = new RecentChanges(start),
         };
@@ -312,7 +313,7 @@ internal sealed class HeldWatches(
         }
 
         // A stale replica must remember that it is, or it would take back the clients that probe it.
-        if (++_ticks - _lastReadTick > (hasOneLog ? IdleTicks : IdleTicksWithKeyLogs) && _held.Count == 0
+        if (++_ticks - _lastReadTick > (promises.OneLog ? IdleTicks : IdleTicksWithKeyLogs) && _held.Count == 0
             && !feed.Peers.IsStale)
         {
             gateway.Timers.Cancel(WatchSignal.Due);

@@ -43,7 +43,6 @@ internal sealed class QuotaAdmission : AdmissionFilter
     /// </summary>
     private readonly bool _refusesOnlyContinued;
     private readonly bool _hasTotalOrder;
-    private readonly bool _limitsVersions;
     private TimeSpan _nextWarning;
     private bool _isRefusing;
     private (int Cost, TimeSpan At)? _lastRefused;
@@ -59,7 +58,6 @@ internal sealed class QuotaAdmission : AdmissionFilter
         _locksInFlight = new WritesInFlight(Time);
         _refusesOnlyContinued = protocol.Promises is { Order: CommandOrder.None, TakesCopies: true };
         _hasTotalOrder = protocol.Promises.OneLog;
-        _limitsVersions = protocol.Promises.LimitsVersions;
         Cluster = new ClusterQuota(context, protocol.Promises, actor.Self, defaultBytes);
     }
 
@@ -220,15 +218,9 @@ internal sealed class QuotaAdmission : AdmissionFilter
 
         var usage = _context.Usage;
         var parts = StoreQuota.DescribeUsage(_context.Self, usage.Bytes, usage.LiveBytes, usage.OldVersionBytes);
-        if (!_limitsVersions || _context.StoreMonitor is not { VersionBudget.IsExceeded: true } monitor)
-        {
-            return $"; {parts}";
-        }
-
-        return monitor.AllowsWriteLimits
+        return _context.StoreMonitor is { AllowsWriteLimits: true, VersionBudget.IsExceeded: true }
             ? $"; {parts}; old versions are being dropped where that frees space"
-            : $"; {parts}; to drop old versions, run `paxi upgrade finish` once every voter is upgraded and allows "
-                + "revisions";
+            : $"; {parts}";
     }
 
     private string Explain(ReplicaFill fullest, long pending, string detail = "")

@@ -2,7 +2,6 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -19,7 +18,8 @@ namespace Paxi.Actors.Gateway;
 /// peers at once in the memory of a few large ones.
 /// </remarks>
 /// <param name="actor">The gateway's context. Its parent, the replica, passes a query to the roles.</param>
-internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IWithTimers gateway, IActorContext actor)
+internal sealed class RangeScans(
+    ReplicaContext context, ProtocolPromises promises, ReplyRouter replies, IWithTimers gateway, IActorContext actor)
 {
     /// <summary>The size of the largest answer, which a page reserves until it is known to be smaller.</summary>
     private const int FullPageBytes = ScanKeys.PageBytes + KeyValueLimits.MaxValueBytes;
@@ -58,9 +58,10 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         {
             Reply(caller, CommandStatus.Invalid, "the bytes are no command of the key-value store"u8);
         }
-        else if (scan.Descending && context.Epoch.Level < Epoch.DescendingScanLevel)
+        else if (scan.Descending && !promises.HasLevels)
         {
-            RefuseDescending(caller);
+            Reply(caller, CommandStatus.Invalid, StoreRefusals.Body(StoreFault.NoOrder,
+                "a scan cannot be sorted in descending order without a total order, except in wpaxos"));
         }
         else if (_running.Concat(_waiting).FirstOrDefault(page => page.Caller.IsSame(caller)) is { } repeated)
         {
@@ -264,7 +265,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     /// <summary>Appends <see cref="KeyPage.HasKeyRevisions"/> to the result, and sends it.</summary>
     private void Answer(Page page, WireWriter result)
     {
-        result.Bool(context.StoreMonitor?.Level >= FeatureLevel.PerKey);
+        result.Bool(promises.HasKeyLogs && context.StoreMonitor is { AllowsRevisions: true });
         CompleteScan(page, result.WrittenSpan);
     }
 
@@ -284,21 +285,6 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
                 + $"{page.Refusal ?? $"it is {FailureMarkers.Overloaded}"}; retry later"
             : $"{FailureMarkers.ScanWithoutQuorum}, and there is no answer from "
                 + $"{string.Join(", ", SilentVoters(page))} (down or out of reach)";
-
-    private void RefuseDescending(Caller caller)
-    {
-        const string Needs = "a scan cannot be sorted in descending order without";
-        if (context.Epoch.Level == 0)
-        {
-            Reply(caller, CommandStatus.Invalid, StoreRefusals.Body(
-                StoreFault.NoOrder, $"{Needs} a total order, except in wpaxos after `paxi upgrade finish`"));
-        }
-        else
-        {
-            Reply(caller, CommandStatus.Refused, StoreRefusals.Body(StoreFault.NotBegun,
-                $"{Needs} feature level {Epoch.DescendingScanLevel}; run `paxi upgrade finish` after the upgrade"));
-        }
-    }
 
     private void Refuse(Caller caller, string reason) =>
         Reply(caller, CommandStatus.Refused, Encoding.UTF8.GetBytes(reason));

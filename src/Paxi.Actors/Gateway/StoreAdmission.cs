@@ -1,10 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Akka.Actor;
-using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 
@@ -12,8 +10,8 @@ namespace Paxi.Actors.Gateway;
 
 /// <summary>
 /// The gateway's admission filter for the key-value store. It admits a <see cref="StoreCommand"/> only if the protocol
-/// supports it and the voters have agreed on its feature level (<see cref="FeatureNegotiation"/>). Timers and replies
-/// for the gateway's own commands go to <see cref="StoreMaintenance"/>.
+/// and <c>store.revisions</c> allow it, and converts it to its form in the log. Timers and replies for the gateway's
+/// own commands go to <see cref="StoreMaintenance"/>.
 /// </summary>
 /// <param name="actor">The gateway's actor context.</param>
 internal sealed class StoreAdmission(
@@ -21,14 +19,9 @@ internal sealed class StoreAdmission(
     Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
     : AdmissionFilter(pass, answer, actor.System.Clock())
 {
-    private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
-
-    private readonly StoreFeatures _features = new(context, protocol, actor.Self, actor.System.Clock());
+    private readonly StoreFeatures _features = new(context, protocol);
     private readonly bool _hasTotalOrder = protocol.Promises.OneLog;
     private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
-
-    /// <summary>The levels for which commands have waited since the queue was last empty.</summary>
-    private readonly SortedSet<FeatureLevel> _awaitedLevels = [];
 
     public override IEnumerable<KeyValuePair<string, string>> Status
     {
@@ -39,11 +32,6 @@ internal sealed class StoreAdmission(
                 yield return new(StatusKeys.Revision, monitor.Revision.ToString(CultureInfo.InvariantCulture));
             }
 
-            if (_features.SupportsWriteLimits)
-            {
-                yield return new(StatusKeys.WriteLimits, context.StoreMonitor!.AllowsWriteLimits ? "yes" : "no");
-            }
-
             if (Maintenance.IsTicking)
             {
                 yield return new("ticks", "yes");
@@ -51,23 +39,12 @@ internal sealed class StoreAdmission(
         }
     }
 
-    private FeatureNegotiation LevelAgreement => _features.LevelAgreement;
-
     private StoreMaintenance Maintenance =>
-        field ??= new(context, protocol, _features, gateway, actor.Self, Time, actor.GetLogger(), Pass);
+        field ??= new(context, protocol, _features, gateway, actor.Self, Time, Pass);
 
     public override void Start()
     {
-        if (!_features.AreOff)
-        {
-            context.StoreMonitor?.RaiseLevel(context.Bootstrapped.Level);
-        }
-
-        if (_hasKeyLogs)
-        {
-            context.StoreMonitor?.RaiseLevel(FeatureNegotiation.InJournal(context));
-        }
-
+        _features.ReportToRoles();
         Maintenance.Start();
     }
 
@@ -81,7 +58,7 @@ internal sealed class StoreAdmission(
         {
             if (IsStoreCommand(reader.Body.Span) || (countsKeys && IsPlainWrite(reader.Body.Span)))
             {
-                Sort(batch, mayWait: HasRoom);
+                Sort(batch);
                 return;
             }
         }
@@ -105,40 +82,24 @@ internal sealed class StoreAdmission(
 
     public override void Take(IAdmissionMessage message)
     {
-        if (message is LevelAgreementNote note)
+        switch (message)
         {
-            LevelAgreement.Take(note);
-            if (note.Level <= FeatureLevel.Supported && LevelAgreement.IsGiven(note.Level))
-            {
-                ReleaseWaiting(TimeSpan.MaxValue);
-                Maintenance.ResumeTrimming();
-            }
-        }
-        else if (message is EnableWriteLimits request)
-        {
-            Maintenance.Take(request, actor.Sender);
-        }
-        else if (message is TrimsWanted trims)
-        {
-            Maintenance.Take(trims);
-        }
-        else if (message is StoreSignal signal && signal != StoreSignal.AskDue)
-        {
-            Maintenance.Take(signal);
-        }
-        else
-        {
-            ReleaseWaiting(Time.MonotonicClock);
-            AskVoters();
+            case StoreSignal signal:
+                Maintenance.Take(signal);
+                break;
+            case TrimsWanted trims:
+                Maintenance.Take(trims);
+                break;
+            case LevelAgreementNote note:
+                var agrees = !_features.AreOff && _features.IsStore;
+                note.Answer(context, agrees ? LevelAgreement.GivenByAll : LevelAgreement.Withheld);
+                break;
         }
     }
 
     public override void Follow(ReplicaId? leader) => Maintenance.Follow(leader);
 
     public override void FollowQuota(long bytes) => Maintenance.FollowQuota(bytes);
-
-    /// <summary>Answers the waiting commands.</summary>
-    public override void Interrupt() => ReleaseWaiting(TimeSpan.MaxValue);
 
     private static bool IsPlainWrite(ReadOnlySpan<byte> body) => !body.IsEmpty && (KeyValueOperation)body[0]
         is KeyValueOperation.Set or KeyValueOperation.Delete or KeyValueOperation.CompareAndSet
@@ -156,57 +117,18 @@ internal sealed class StoreAdmission(
     private bool IsKeyRetention(StoreCode code) =>
         protocol.Promises.LimitsVersions && code is StoreCode.GetRetention or StoreCode.SetRetention;
 
-    private void AskVoters()
-    {
-        if (!HasWaiting || gateway.Timers.IsTimerActive(StoreSignal.AskDue))
-        {
-            return;
-        }
-
-        foreach (var level in _awaitedLevels)
-        {
-            LevelAgreement.Ask(level);
-        }
-
-        if (_awaitedLevels.All(LevelAgreement.IsGiven))
-        {
-            ReleaseWaiting(TimeSpan.MaxValue);
-        }
-        else
-        {
-            gateway.Timers.StartSingleTimer(StoreSignal.AskDue, StoreSignal.AskDue, AskInterval);
-        }
-    }
-
-    /// <summary>Admits or refuses the blocks whose deadline is at or before the given time.</summary>
-    private void ReleaseWaiting(TimeSpan until)
-    {
-        while (TakeWaiting(until) is { } batch)
-        {
-            Sort(batch, mayWait: false);
-        }
-
-        if (!HasWaiting)
-        {
-            _awaitedLevels.Clear();
-        }
-    }
-
-    private void Sort(IncomingBatch batch, bool mayWait)
+    private void Sort(IncomingBatch batch)
     {
         // Plain writes are wrapped to give their keys revisions, which may also add a byte to each length prefix. Only
         // an unusually large block has no room for that. Its writes still advance existing revisions.
         var added = batch.Count * (StoreBodies.KeyedBytes(_features.Floor) + 1L);
         var wraps = _features.CountsKeys && batch.Payload.Length + added <= BatchReader.MaxBlockBytes;
-        if (Sort(batch, body => wraps && IsPlainWrite(body.Span)
+        Sort(batch, body => wraps && IsPlainWrite(body.Span)
             ? new(Route.Pass, StoreBodies.Keyed(body.Span, _features.Floor))
-            : Classify(batch, body, mayWait)))
-        {
-            AskVoters();
-        }
+            : Classify(batch, body));
     }
 
-    private Verdict Classify(IncomingBatch batch, ReadOnlyMemory<byte> body, bool mayWait)
+    private Verdict Classify(IncomingBatch batch, ReadOnlyMemory<byte> body)
     {
         if (!IsStoreCommand(body.Span))
         {
@@ -222,7 +144,7 @@ internal sealed class StoreAdmission(
         var code = StoreBodies.CodeOf(command);
         if (code == StoreCode.Keyed)
         {
-            // The gateway that wrapped it knew that the voters agree.
+            // Another gateway has admitted and wrapped it.
             return new(Route.Pass, body);
         }
 
@@ -231,74 +153,40 @@ internal sealed class StoreAdmission(
             return new(Route.Scan, body[^command.Length..]);
         }
 
-        if (context.Epoch.Level < Epoch.AdditionsLevel && StoreBodies.Adds(command))
+        if (!protocol.Promises.HasLevels && StoreBodies.Adds(command))
         {
-            return protocol.Promises.HasLevels
-                ? new(Route.Refuse, StoreRefusals.Body(StoreFault.NotBegun, StoreRefusals.NoAdditionsYet))
-                : new(Route.Refuse, StoreRefusals.Body(StoreFault.NoOrder,
-                    $"{protocol.Name} has no additions; they need paxos, raft or wpaxos"), CommandStatus.Invalid);
+            var line = $"{protocol.Name} has no additions; they need paxos, raft or wpaxos";
+            return new(Route.Refuse, StoreRefusals.Body(StoreFault.NoOrder, line), CommandStatus.Invalid);
         }
 
-        var level = LevelNeededBy(code, command);
-        if (LevelAgreement.IsGiven(level))
+        // The setting applies only to this replica's clients. Another gateway has admitted a command without a wrapper.
+        if (!_features.AllowsRevisions && StoreRequest.IsOne(body.Span))
         {
-            return new(Route.Pass, ToLogForm(body));
+            return ClassifyWithRevisionsOff(batch, body);
         }
 
-        // Reading the retention must not raise the feature level, which needs every voter.
-        if (batch.Mode == ReadMode.Any && code == StoreCode.GetRetention)
-        {
-            return new(Route.ReadHere, ToLogForm(body));
-        }
-
-        if (code == StoreCode.GetRetention && level == FeatureLevel.WriteLimits)
-        {
-            return new(Route.Refuse, StoreRefusals.Body(
-                StoreFault.NotBegun, "read the retention in the mode `any`, or run `paxi upgrade finish` first"));
-        }
-
-        // A large read must not raise it either. It cannot report the key as absent, because this replica may only
-        // have missed the agreement on the level. Without the request wrapper, another gateway has already admitted it.
-        if (StoreBodies.IsLarge(command) && StoreRequest.IsOne(body.Span) && StoreBodies.IsReadOnly(command))
-        {
-            return new(Route.Refuse, StoreRefusals.Body(StoreFault.TooLarge,
-                $"in a read, {LimitsWithout(code)} until this replica knows of a write that exceeds these limits"),
-                CommandStatus.Invalid);
-        }
-
-        if (mayWait)
-        {
-            _awaitedLevels.Add(level);
-            return new(Route.Wait, body);
-        }
-
-        // A status does not need revisions, but it may enter the log only when their level is agreed. This
-        // replica's state may be stale, which only this read mode allows.
-        return batch.Mode == ReadMode.Any && code == StoreCode.Status
-            ? new(Route.ReadHere, ToLogForm(body))
-            : new(Route.Refuse, StoreRefusals.Body(StoreFault.NotBegun, LevelAgreement.Obstacle(level)));
+        return new(Route.Pass, ToLogForm(body));
     }
 
-    private FeatureLevel LevelNeededBy(StoreCode code, ReadOnlySpan<byte> command)
+    private Verdict ClassifyWithRevisionsOff(IncomingBatch batch, ReadOnlyMemory<byte> request)
     {
-        var (own, ofUse) = (StoreCommandTable.Of(code).Level, LevelOfUse(code, command));
-        return own > ofUse ? own : ofUse;
-    }
+        var command = StoreRequest.CommandOf(request).Span;
+        var code = StoreBodies.CodeOf(command);
 
-    /// <summary>The level that the command needs for its scope or on this protocol, beside that of its code.</summary>
-    private FeatureLevel LevelOfUse(StoreCode code, ReadOnlySpan<byte> command)
-    {
-        if (IsKeyRetention(code))
+        // These reads need no revisions, and in this mode they stay out of the log.
+        if (batch.Mode == ReadMode.Any && code is StoreCode.Status or StoreCode.GetRetention)
         {
-            return FeatureLevel.WriteLimits;
+            return new(Route.Pass, ToLogForm(request));
         }
 
-        if (StoreBodies.HasScope(command))
+        var reason = $"replica {context.Self} has paxi.store.revisions = off";
+        if (StoreBodies.IsLarge(command) && StoreBodies.IsReadOnly(command))
         {
-            return FeatureLevel.LeaseScopes;
+            var line = $"{LimitsWithout(code)}, because {reason}";
+            return new(Route.Refuse, StoreRefusals.Body(StoreFault.TooLarge, line), CommandStatus.Invalid);
         }
 
-        return _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command) ? FeatureLevel.PerKey : FeatureLevel.Plain;
+        return new(Route.Refuse, StoreRefusals.Body(StoreFault.NotBegun, $"the command is disabled, because {reason}"));
     }
 
     /// <summary>The reason why every gateway refuses the command permanently; null if there is none.</summary>
@@ -330,7 +218,6 @@ internal sealed class StoreAdmission(
 
         if (IsKeyRetention(StoreBodies.CodeOf(command)))
         {
-            // A change that is certain to fail must not raise the feature level.
             return StoreBodies.SetsHistory(command)
                 ? StoreRefusals.Body(StoreFault.NoOrder, SingleKeys.NoHistory)
                 : null;

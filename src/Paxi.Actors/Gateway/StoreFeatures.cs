@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
@@ -10,8 +9,13 @@ namespace Paxi.Actors.Gateway;
 /// Which features of the store a gateway may use, and how it encodes commands for them. The commands of clients and
 /// the gateway's own follow the same rules.
 /// </summary>
-internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, IActorRef gateway, ITimeProvider time)
+internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol)
 {
+    private const byte KernelTable = 0;
+
+    /// <summary>The journal row in which earlier releases have stored the level that the voters agreed on.</summary>
+    private static readonly byte[] s_agreedLevelKey = "store-consent"u8.ToArray();
+
     private readonly string _revisions = context.Settings.GetString("store.revisions");
     private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
 
@@ -22,15 +26,11 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
 
     public bool BeginAtStart => _revisions == "on";
 
-    public bool Agrees => !AreOff && IsStore;
-
-    public FeatureNegotiation LevelAgreement => field ??= new FeatureNegotiation(context, gateway, Agrees, time);
-
-    /// <summary>Whether this replica uses <see cref="FeatureLevel.WriteLimits"/> once the voters agree.</summary>
-    public bool SupportsWriteLimits => protocol.Promises.LimitsVersions && Agrees;
+    /// <inheritdoc cref="StoreMonitor.AllowsRevisions"/>
+    public bool AllowsRevisions => !AreOff || context.StoreMonitor is { AllowsRevisions: true };
 
     /// <summary>Whether plain writes are wrapped too, so that every key that is written has a revision.</summary>
-    public bool CountsKeys => _hasKeyLogs && context.StoreMonitor?.Level >= FeatureLevel.PerKey && IsStore;
+    public bool CountsKeys => _hasKeyLogs && AllowsRevisions && IsStore;
 
     public bool IsStore
     {
@@ -54,6 +54,14 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
         ? context.Epoch.Level >= Epoch.StrictLeasesLevel
         : protocol.Promises.LimitsVersions;
 
+    /// <summary>
+    /// Allows the roles every feature that the protocol has. With <c>store.revisions = off</c>, they get only those
+    /// that are already enabled.
+    /// </summary>
+    /// <exception cref="Journal.JournalException">The journal is damaged.</exception>
+    public void ReportToRoles() =>
+        context.StoreMonitor?.Allow(AreOff ? ReadAgreedLevel() : protocol.Promises.StoreLevel);
+
     public byte[] MarkedBegin() => StoreBodies.MarkedBegin(
         context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
         unchecked((long)(context.Epoch.Identity?.Id ?? 0)));
@@ -73,4 +81,9 @@ internal sealed class StoreFeatures(ReplicaContext context, IProtocol protocol, 
         var isStrict = SupportsStrictLeases && KeyLeases.DependsOnStrictLeases(StoreCommandReader.Read(command));
         return StoreBodies.Keyed(body, Floor, hasStrictLeases: isStrict);
     }
+
+    private FeatureLevel ReadAgreedLevel() => context.Store.ReadDurable(KernelTable, s_agreedLevelKey).Take(1)
+        .Where(static row => row.Key.AsSpan().SequenceEqual(s_agreedLevelKey))
+        .Select(static row => row.Value is [var level] ? (FeatureLevel)level : FeatureLevel.Revisions)
+        .FirstOrDefault();
 }

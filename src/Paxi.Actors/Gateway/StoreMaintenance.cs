@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
@@ -15,7 +14,7 @@ namespace Paxi.Actors.Gateway;
 /// <param name="pass">Receives a block on its way to the log.</param>
 internal sealed class StoreMaintenance(
     ReplicaContext context, IProtocol protocol, StoreFeatures features, IWithTimers gateway, IActorRef self,
-    ITimeProvider time, ILoggingAdapter log, Action<IncomingBatch> pass)
+    ITimeProvider time, Action<IncomingBatch> pass)
 {
     private static readonly TimeSpan EnableDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
@@ -26,31 +25,16 @@ internal sealed class StoreMaintenance(
     private KeyExpirer[]? _expirers;
     private long _quotaBytes = long.MaxValue;
     private ReplicaId? _leader;
-    private TimeSpan _nextAsk;
-    private bool _hasWarnedOfLevel;
 
     public bool IsTicking => _leaseClock is { IsTicking: true };
-
-    /// <summary>
-    /// Whether to enable per-key revisions now. An upgraded cluster may lack that level, and a zone that is later cut
-    /// off could not enable it, because it needs every voter.
-    /// </summary>
-    private bool NeedsKeyRevisions => context.Epoch is { HasPlacement: true, IsJoint: false, Number: > 1 }
-        && context.StoreMonitor?.Level < FeatureLevel.PerKey && !features.AreOff;
-
-    private FeatureNegotiation LevelAgreement => features.LevelAgreement;
 
     private GatewaySession Session =>
         field ??= new GatewaySession(self, time, context.Random("gateway session"), pass);
 
-    /// <summary>The voters can agree on a feature level only in an epoch with a cluster ID.</summary>
-    private bool HasClusterId => context.Epoch.Identity is not null;
-
-    /// <summary>Null without a total order, and while the cluster has no ID.</summary>
-    private VersionTrimmer? Trimmer =>
-        field ??= _hasTotalOrder && context.StoreMonitor is { } monitor && HasClusterId
+    /// <summary>Null without a total order.</summary>
+    private VersionTrimmer? Trimmer => field ??= _hasTotalOrder && context.StoreMonitor is { } monitor
         ? new VersionTrimmer(
-            monitor, LevelAgreement, gateway.Timers,
+            monitor, lowersLimit: !features.AreOff, gateway.Timers,
             () => new GatewaySession(self, time, context.Random("trim session"), pass))
         : null;
 
@@ -63,8 +47,7 @@ internal sealed class StoreMaintenance(
 
         UpdateLeaseClock();
         CheckVersions();
-        if ((features.BeginAtStart || NeedsKeyRevisions)
-            && context.StoreMonitor is not null && protocol.Promises.Transactions)
+        if (features.BeginAtStart && _hasTotalOrder && protocol.Promises.Transactions)
         {
             gateway.Timers.StartPeriodicTimer(StoreSignal.BeginDue, StoreSignal.BeginDue, EnableDelay, RetryInterval);
         }
@@ -84,7 +67,7 @@ internal sealed class StoreMaintenance(
     {
         if (signal == StoreSignal.TrimBegan || signal == StoreSignal.TrimDue)
         {
-            ResumeTrimming();
+            Trimmer?.Resume(_quotaBytes);
         }
         else if (signal == StoreSignal.ExpiryDue)
         {
@@ -102,10 +85,6 @@ internal sealed class StoreMaintenance(
         {
             EnableRevisions();
         }
-        else if (signal == StoreSignal.PeerHasWriteLimits)
-        {
-            LevelAgreement.Keep(FeatureLevel.WriteLimits);
-        }
     }
 
     public void Take(TrimsWanted wanted) => Session.Propose([.. wanted.Trims.Select(trim =>
@@ -114,23 +93,6 @@ internal sealed class StoreMaintenance(
         StoreCommandWriter.Write(trim, command);
         return StoreBodies.Keyed(command.WrittenSpan);
     })]);
-
-    public void Take(EnableWriteLimits request, IActorRef sender)
-    {
-        if (!features.SupportsWriteLimits || LevelAgreement.IsGiven(FeatureLevel.WriteLimits))
-        {
-            sender.Tell(new WriteLimitsDecided(null), self);
-        }
-        else if (request.GivesUp)
-        {
-            LevelAgreement.StopAsking(FeatureLevel.WriteLimits);
-            sender.Tell(new WriteLimitsDecided(LevelAgreement.Obstacle(FeatureLevel.WriteLimits)), self);
-        }
-        else
-        {
-            AskForWriteLimits();
-        }
-    }
 
     public void Follow(ReplicaId? leader)
     {
@@ -148,50 +110,12 @@ internal sealed class StoreMaintenance(
         CheckVersions();
     }
 
-    public void ResumeTrimming() => Trimmer?.Resume(_quotaBytes);
-
     /// <summary>Trims old versions if there are any. Otherwise the store may not even exist yet.</summary>
     public void CheckVersions()
     {
         if (context.StoreMonitor is { OldVersionBytes: > 0 } or { IsTrimming: true })
         {
             Trimmer?.Check(_quotaBytes);
-        }
-
-        if (protocol.Promises.LimitsVersions && context.StoreMonitor is { AllowsWriteLimits: false } monitor
-            && IsFillingWithVersions(monitor))
-        {
-            WarnOfLevelOnce();
-            AskForWriteLimits();
-        }
-    }
-
-    /// <summary>
-    /// Enabling the write limits makes a rollback of the upgrade impossible, which is justified only if it keeps writes
-    /// possible.
-    /// </summary>
-    private bool IsFillingWithVersions(StoreMonitor monitor)
-    {
-        var fill = new ReplicaFill(context.Self, context.Usage.Bytes, _quotaBytes);
-        return fill.IsNearlyFull && monitor.OldVersionBytes > Math.Max(fill.FreeBytes, fill.QuotaBytes / 100);
-    }
-
-    private void WarnOfLevelOnce()
-    {
-        if (!_hasWarnedOfLevel && features.Agrees)
-        {
-            _hasWarnedOfLevel = true;
-            log.Warning("Old versions have nearly filled the store. To drop them, the cluster enables feature level 5 "
-                + "as soon as every voter is upgraded. After that, you cannot roll back the upgrade.");
-        }
-    }
-
-    private void AskForWriteLimits()
-    {
-        if (time.MonotonicClock >= _nextAsk && features.Agrees && HasClusterId)
-        {
-            _nextAsk = time.MonotonicClock + RetryInterval;
-            LevelAgreement.Ask(FeatureLevel.WriteLimits);
         }
     }
 
@@ -208,14 +132,9 @@ internal sealed class StoreMaintenance(
     private void ExpireKeys()
     {
         var deadlines = context.StoreMonitor!.DeadlinesOf(context);
-        if (!LevelAgreement.IsGiven(FeatureLevel.Revisions))
+        if (!features.AllowsRevisions)
         {
-            // This replica has missed the agreement, or a restore has written a held lock with a plain command.
-            if (features.Agrees && context.Epoch.Identity is not null)
-            {
-                LevelAgreement.Ask(FeatureLevel.Revisions);
-            }
-
+            // A restore has written a held lock with a plain command. Its expiry would be a command that is disabled.
             gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, RetryInterval);
             return;
         }
@@ -258,25 +177,13 @@ internal sealed class StoreMaintenance(
 
     private void EnableRevisions()
     {
-        if (NeedsKeyRevisions && features.IsStore)
-        {
-            LevelAgreement.Ask(FeatureLevel.PerKey);
-            return;
-        }
-
-        if (features.IsStore && HasClusterId)
-        {
-            LevelAgreement.Ask(FeatureLevel.Revisions);
-        }
-
-        if (!features.IsStore
-            || (_hasTotalOrder ? context.StoreMonitor!.HasRevisions : LevelAgreement.IsGiven(FeatureLevel.Revisions)))
-        {
-            gateway.Timers.Cancel(StoreSignal.BeginDue);
-        }
-        else if (LevelAgreement.IsGiven(FeatureLevel.Revisions))
+        if (features.IsStore && !context.StoreMonitor!.HasRevisions)
         {
             Session.Propose(features.MarkedBegin());
+        }
+        else
+        {
+            gateway.Timers.Cancel(StoreSignal.BeginDue);
         }
     }
 }

@@ -11,9 +11,10 @@ namespace Paxi.Actors.Gateway;
 /// proposes that share as their limit. It also proposes the steps in which the store drops the versions that are over a
 /// lowered limit. Until one of those is needed, it has no timer and sends nothing.
 /// </summary>
+/// <param name="lowersLimit">Whether it proposes the share as a limit. It completes a trim in any case.</param>
 /// <param name="open">Creates a dedicated session for the trim commands.</param>
 internal sealed class VersionTrimmer(
-    StoreMonitor monitor, FeatureNegotiation agreement, ITimerScheduler timers, Func<GatewaySession> open)
+    StoreMonitor monitor, bool lowersLimit, ITimerScheduler timers, Func<GatewaySession> open)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
@@ -28,25 +29,20 @@ internal sealed class VersionTrimmer(
     {
         var budget = Math.Min(
             Math.Min(quotaBytes, monitor.MaxContentBytes) / VersionBudget.Share, StoreLimits.MaxOldVersionBytes);
-        var isOver = monitor.OldVersionBytes > budget;
+        var isOver = lowersLimit && monitor.OldVersionBytes > budget;
         if (_isPausing || !(isOver || monitor.IsTrimming))
         {
             return;
         }
 
-        agreement.Ask(FeatureLevel.Retention);
-        if (agreement.IsGiven(FeatureLevel.Retention))
-        {
-            var command = new WireWriter(24);
-            StoreCommandWriter.Write(new TrimVersions(isOver ? budget : StoreLimits.MaxOldVersionBytes), command);
-            (_session ??= open()).Propose(command.ToArray());
-        }
-
+        var command = new WireWriter(24);
+        StoreCommandWriter.Write(new TrimVersions(isOver ? budget : StoreLimits.MaxOldVersionBytes), command);
+        (_session ??= open()).Propose(command.ToArray());
         _isPausing = true;
         timers.StartSingleTimer(StoreSignal.TrimDue, StoreSignal.TrimDue, Interval);
     }
 
-    /// <summary>Called when the pause is over, or when the voters have agreed on the feature level.</summary>
+    /// <summary>Called when the pause is over, or when the store has begun to trim.</summary>
     public void Resume(long quotaBytes)
     {
         _isPausing = false;

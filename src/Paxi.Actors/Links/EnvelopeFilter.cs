@@ -3,7 +3,6 @@ using Akka.Event;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
-using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
@@ -63,32 +62,7 @@ internal sealed class EnvelopeFilter(
             return false;
         }
 
-        ReportWriteLimits(envelope);
         return true;
-    }
-
-    /// <summary>
-    /// A replica that was absent when the voters agreed on a feature level asks for it when a command needs it. No
-    /// write needs <see cref="FeatureLevel.WriteLimits"/>, so it learns that level from its peers' fingerprints.
-    /// </summary>
-    private void ReportWriteLimits(Envelope envelope)
-    {
-        if (local.Roles is not { StoreMonitor.Level: < FeatureLevel.WriteLimits, Epoch.Identity: not null } roles)
-        {
-            return;
-        }
-
-        // Fingerprints of different epochs cannot be compared.
-        if (envelope.Epoch != local.Epoch)
-        {
-            return;
-        }
-
-        if (envelope.Settings == LevelFingerprint.Of(local.Fingerprint, FeatureLevel.WriteLimits)
-            && roles.Bootstrapped.Level < FeatureLevel.WriteLimits)
-        {
-            roles.FindRole(KernelRoles.Gateway)?.Tell(StoreSignal.PeerHasWriteLimits, ActorRefs.NoSender);
-        }
     }
 
     private bool IsFromPeer(Envelope envelope, Address? sender, PeerLocator locator)

@@ -62,8 +62,6 @@ internal sealed class LocalReplica(
 
     public bool HasRoles => Roles is not null || IsPaused;
 
-    public StoreMonitor? Store { get; private set; }
-
     public LinkSaturation Saturation { get; private set; } = new();
 
     public void Start(LinksActor.StartRoles start, ulong cluster) =>
@@ -82,7 +80,7 @@ internal sealed class LocalReplica(
     }
 
     public void Attach(ReplicaContext roles) =>
-        (Roles, Store, Saturation, IsPaused) = (roles, roles.StoreMonitor, roles.Saturation, false);
+        (Roles, Saturation, IsPaused) = (roles, roles.Saturation, false);
 
     public void Detach(bool isPause) => (Roles, IsPaused) = (null, isPause);
 }

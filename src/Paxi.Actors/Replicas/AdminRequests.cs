@@ -59,12 +59,6 @@ internal sealed class AdminRequests(
             case BootstrapRequest:
                 actor.Sender.Tell(new BootstrapAnswer(BootstrapState.Waiting, $"{NotRunning}: {phase.Reason}"));
                 break;
-            case EnableWriteLimits when !protocol.Promises.LimitsVersions || roles?.MachineMonitor is not null:
-                actor.Sender.Tell(new WriteLimitsDecided(null));
-                break;
-            case EnableWriteLimits:
-                roles?.FindRole(KernelRoles.Gateway)?.Forward(message);
-                break;
             case RaiseFloors when !protocol.Promises.ErasesKeys:
                 actor.Sender.Tell(ChangeEnded.Refused(epoch, $"{protocol.Name} has no floors; they need wpaxos"));
                 break;

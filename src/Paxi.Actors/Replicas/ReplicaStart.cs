@@ -137,9 +137,7 @@ internal sealed record ReplicaStart
     /// <inheritdoc cref="ReplicaContext.Supported"/>
     internal BootstrapFeatures Supported => CustomStateMachine switch
     {
-        // The other protocols have no use for the highest level.
-        null when Settings.GetString("store.revisions") != "off" =>
-            new(Protocol.Promises.LimitsVersions ? FeatureLevel.WriteLimits : FeatureLevel.Extended, 0),
+        null when Settings.GetString("store.revisions") != "off" => new(Protocol.Promises.StoreLevel, 0),
         IVersionedStateMachine machine => new(FeatureLevel.Plain, byte.CreateSaturating(machine.Version)),
         _ => default,
     };

@@ -39,7 +39,6 @@ internal static class StatusKeys
     public const string Revision = "revision";
     public const string WatchReads = "watch_reads";
     public const string WatchRevision = "watch_revision";
-    public const string WriteLimits = "write_limits";
     public const string Quota = "quota";
     public const string QuotaUsed = "quota_used";
     public const string LiveBytes = "live_bytes";

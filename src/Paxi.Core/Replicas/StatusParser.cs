@@ -74,8 +74,7 @@ internal static class StatusParser
         StoreBytes: gateway.Get<long>(StatusKeys.StoreBytes),
         Revision: gateway.Get<long>(StatusKeys.Revision),
         HasWatches: gateway.Has(StatusKeys.WatchReads),
-        WatchRevision: gateway.Get<long>(StatusKeys.WatchRevision),
-        HasWriteLimits: gateway.Has(StatusKeys.WriteLimits) ? gateway.IsSet(StatusKeys.WriteLimits) : null);
+        WatchRevision: gateway.Get<long>(StatusKeys.WatchRevision));
 
     private static QuotaStatus ParseQuota(Role gateway) => new(
         Limit: gateway.Get<long>(StatusKeys.Quota),

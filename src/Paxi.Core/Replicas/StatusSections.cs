@@ -34,10 +34,9 @@ internal sealed record EpochStatus(
 
 /// <summary>The leader that a replica knows, and the figures of its requests and its store.</summary>
 /// <param name="WatchRevision">The revision that every watch which keeps up has read.</param>
-/// <param name="HasWriteLimits">Null if the replica has no use for that level.</param>
 internal sealed record GatewayStatus(
     ReplicaId? Leader, Ballot? Ballot, long? TakenCommands, long? RefusedRequests, long? Keys, long? StoreBytes,
-    long? Revision, bool HasWatches, long? WatchRevision, bool? HasWriteLimits);
+    long? Revision, bool HasWatches, long? WatchRevision);
 
 /// <summary>A replica's quota. Sizes are in bytes.</summary>
 /// <param name="Default">The quota that follows from the replica's memory or configuration.</param>

@@ -1,23 +1,17 @@
 namespace Paxi.Actors.Store;
 
-// Level 1 needs only a majority in a cluster that has had its ID since epoch 1. Only a write enables the larger limits
-// of a level; until then, a Get or a read-only transaction that needs them fails with TooLarge.
-//
-// In per-object protocols, these commands enable level 3: a Put, DeleteRange or Scan of a single key; a transaction
-// that compares a revision, a lease or a version other than 0, or that has a Put with a lease or a Scan with bounds on
-// revisions; watches; and leases. KeyRevisionTests checks this list.
-
 /// <summary>
-/// Which commands of the store a replica can execute. Each level includes the lower ones, and a command enters the log
-/// only after the voters have agreed on its level. The command's entry in the <see cref="StoreCommandTable"/> names it.
+/// The steps in which the commands of the store were introduced. Each level includes the lower ones, and the
+/// <see cref="StoreCommandTable"/> names the level of each command. Every supported release executes all of them, so
+/// a gateway admits them without asking its peers.
 /// </summary>
 /// <remarks>
-/// This list is complete, because <c>BootstrapFeatures</c> stores a level in three bits. Levels from 6 on are values of
-/// <c>Epoch.Level</c>. CONTRIBUTING.md says how to add one.
+/// The numbers are in snapshots and cluster IDs, and in the messages of release 1f541300. Levels from 6 on are values
+/// of <c>Epoch.Level</c>. CONTRIBUTING.md says how to add one.
 /// </remarks>
 internal enum FeatureLevel : byte
 {
-    /// <summary>The basic commands, which need no agreement.</summary>
+    /// <summary>The basic commands, such as get and set.</summary>
     Plain = 0,
 
     /// <summary>Revisions, ranges, conditions and leases.</summary>

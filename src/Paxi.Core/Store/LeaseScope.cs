@@ -19,8 +19,8 @@ internal static class LeaseScope
     private static ReadOnlySpan<byte> Mark => [0x5C, 0x0F, 0xE8, 0x21, 0x9B, 0x47, 0xD2, 0xFA];
 
     /// <summary>
-    /// Whether the command gets a scope. A grant and a listing need none, but with one they make the voters agree on
-    /// the feature level before a lock depends on it.
+    /// Whether the command gets a scope. A grant and a listing need none, but with one they make voters of release
+    /// 1f541300 agree on the feature level before a lock depends on it.
     /// </summary>
     public static bool AppliesTo(StoreCommand command) => command switch
     {

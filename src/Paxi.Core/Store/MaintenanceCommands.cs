@@ -6,8 +6,7 @@ namespace Paxi.Actors.Store;
 // for old versions keeps only its key's new value.
 
 /// <summary>
-/// Reads how much history the store keeps. The result is a <see cref="RetentionResult"/>. Unless its mode is
-/// <c>Any</c>, it fails with <see cref="StoreFault.NotBegun"/> until every voter has agreed on its feature level.
+/// Reads how much history the store keeps. The result is a <see cref="RetentionResult"/>.
 /// </summary>
 public sealed record GetRetention : StoreCommand
 {
@@ -16,8 +15,7 @@ public sealed record GetRetention : StoreCommand
 
 /// <summary>
 /// Changes how much history the store keeps. The result is a <see cref="RetentionResult"/>. A property that is null
-/// leaves its limit unchanged. The command needs the permission <c>members</c>, and fails with
-/// <see cref="StoreFault.NotBegun"/> until every voter supports it.
+/// leaves its limit unchanged. The command needs the permission <c>members</c>.
 /// </summary>
 public sealed record SetRetention : StoreCommand
 {
@@ -48,8 +46,7 @@ public sealed record RetentionResult(
 /// <summary>
 /// Moves a store that was restored, or put back from a copy, past the revisions and lease IDs that clients saw before.
 /// All earlier revisions are compacted, so every watch fails with <see cref="StoreRefusal.IsReset"/>. The result is a
-/// plain <see cref="StoreResult"/>. It needs the permission <c>members</c>, and fails with
-/// <see cref="StoreFault.NotBegun"/> until every voter supports it.
+/// plain <see cref="StoreResult"/>. It needs the permission <c>members</c>.
 /// </summary>
 /// <param name="Revision">
 /// The store continues from this revision, or from just above its own. At most 2^58, and below 2^53 if JavaScript reads

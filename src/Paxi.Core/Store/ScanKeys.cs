@@ -46,6 +46,6 @@ internal readonly record struct PageKey(string Key, StoreEntry? Entry);
 /// <param name="Rest">The part of the range that follows the page; null after the last page.</param>
 internal sealed record KeyPage(IReadOnlyList<PageKey> Keys, KeyRange? Rest) : StoreResult
 {
-    /// <summary>Whether the voters have agreed on <see cref="FeatureLevel.PerKey"/>, as the gateway knows it.</summary>
+    /// <summary>Whether each key has its own revisions, and the gateway allows reading them.</summary>
     public bool HasKeyRevisions { get; init; }
 }

@@ -142,7 +142,7 @@ public sealed record DeleteRange(KeyRange Range) : StoreOperation
 
     /// <summary>
     /// Whether it may delete up to 1,000,000 keys instead of 25,000. All other commands wait meanwhile, which can take
-    /// seconds. It needs a protocol with a total order and feature level 4.
+    /// seconds. It needs a protocol with a total order.
     /// </summary>
     public bool IsBulk { get; init; }
 

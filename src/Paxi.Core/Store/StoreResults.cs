@@ -129,7 +129,7 @@ public enum StoreFault : byte
     NoOrder = 1,
 
     /// <summary>
-    /// The command is not enabled yet, because a voter has not agreed on its feature level.
+    /// The command is not enabled, for example because the replica has <c>store.revisions = off</c>.
     /// </summary>
     NotBegun,
 

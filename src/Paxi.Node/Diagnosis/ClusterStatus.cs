@@ -39,13 +39,6 @@ internal sealed record ClusterStatus(
     public ReplicaId[] UpgradedVoters =>
         [.. Replicas.Where(line => line.Epoch.Level is not null && !LacksVote(line)).Select(static line => line.Id)];
 
-    /// <summary>The voters that support the store's write limits, but have not enabled them.</summary>
-    public ReplicaId[] VotersWithoutWriteLimits =>
-    [
-        .. Replicas.Where(line => line.Parsed.Gateway.HasWriteLimits == false && !LacksVote(line))
-            .Select(static line => line.Id),
-    ];
-
     /// <summary>
     /// Each voter with its release, or null if that is unknown. Any replica that may be a voter counts, because a joint
     /// epoch does not report its old voters.
@@ -79,8 +72,7 @@ internal sealed record ClusterStatus(
     /// <summary>Whether all voters are upgraded, but the cluster has not enabled its newest feature level.</summary>
     public bool CanFinishUpgrade => NewestEpoch?.Epoch is { IsJoint: false, Voters.Length: > 0 and var voters } newest
         && VotersOfOtherReleases is []
-        && (VotersWithoutWriteLimits.Length == voters
-            || (newest.Level < Epoch.HighestLevel && UpgradedVoters.Length == voters));
+        && newest.Level < Epoch.HighestLevel && UpgradedVoters.Length == voters;
 
     public bool HasSeveralClusters =>
         Replicas.Select(static replica => replica.Epoch.ClusterId).OfType<string>().Distinct().Count() > 1;

@@ -4,8 +4,8 @@ using Paxi.Actors.Store;
 namespace Paxi.Node.Etcd;
 
 /// <summary>
-/// Clients of etcd expect to delete a range of any size. A bulk delete raises the cluster's feature level, which
-/// prevents a downgrade. So it is used only after the store has refused the ordinary delete, without effect.
+/// Clients of etcd expect to delete a range of any size. A bulk delete can delay all other commands for
+/// seconds. So it is used only after the store has refused the ordinary delete, without effect.
 /// </summary>
 internal static class BulkDeletes
 {

@@ -5,7 +5,6 @@ using Xunit;
 namespace Paxi.Node.Tests.Cli;
 
 /// <summary>The levels have a character for each replica, where "-" stands for one that reports none.</summary>
-/// <remarks>"n" and "y" stand for level 8 without and with the write limits of the store.</remarks>
 public sealed class UpgradeVerbTests : CommandLineSpec
 {
     private const string Silent = "no answer";
@@ -21,9 +20,6 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     [InlineData("777", true)]
     [InlineData("888", false)]
     [InlineData("---", false)]
-    [InlineData("nnn", true)]
-    [InlineData("nn8", false)]
-    [InlineData("yyy", false)]
     public async Task The_status_suggests_it_when_every_voter_is_upgraded(string levels, bool suggests)
     {
         Answer("wpaxos", levels);
@@ -50,9 +46,7 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     [InlineData("upgrade finish", "wpaxos", "888", 0)]
     [InlineData("upgrade finish", "wpaxos", "---", 1)]
     [InlineData("upgrade", "wpaxos", "000", 1)]
-    [InlineData("upgrade", "wpaxos", "8nn", 1)]
-    [InlineData("upgrade", "kpaxos", "nnn", 1)]
-    [InlineData("upgrade finish", "wpaxos", "yyy", 0)]
+    [InlineData("upgrade finish", "kpaxos", "---", 0)]
     [InlineData("upgrade", "paxos", "888", 0)]
     [InlineData("upgrade", "paxos", "000", 1)]
     [InlineData("upgrade finish", "epaxos", "---", 0)]
@@ -67,9 +61,9 @@ public sealed class UpgradeVerbTests : CommandLineSpec
 
     [Theory]
     [InlineData("upgrade", "paxos", "888")]
-    [InlineData("upgrade", "wpaxos", "yyy")]
+    [InlineData("upgrade", "wpaxos", "888")]
     [InlineData("upgrade finish", "paxos", "888")]
-    [InlineData("upgrade finish", "wpaxos", "yyy")]
+    [InlineData("upgrade finish", "wpaxos", "888")]
     [InlineData("upgrade finish", "wpaxos", "000")]
     public async Task It_names_the_voters_that_may_run_another_release(string command, string algorithm, string levels)
     {
@@ -92,10 +86,10 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     /// <summary>The numbers are relative to the release of the command.</summary>
     [Theory]
     [InlineData("upgrade", "paxos", "888", 0, 1, 0)]
-    [InlineData("upgrade", "wpaxos", "yyy", 0, 1, 0)]
+    [InlineData("upgrade", "wpaxos", "888", 0, 1, 0)]
     [InlineData("upgrade", "wpaxos", "555", 0, 1, 1)]
     [InlineData("upgrade finish", "wpaxos", "555", 0, 1, 0)]
-    [InlineData("upgrade", "wpaxos", "yyy", 1, 1, 1)]
+    [InlineData("upgrade", "wpaxos", "888", 1, 1, 1)]
     [InlineData("upgrade", "paxos", "888", -1, 1, 1)]
     public async Task It_accepts_a_later_patch_release_on_every_voter(
         string command, string algorithm, string levels, int minor, int patch, int status)
@@ -141,9 +135,8 @@ public sealed class UpgradeVerbTests : CommandLineSpec
     private static bool IsChange(string request) => request.Contains("upgrade=finish", StringComparison.Ordinal);
 
     private string Roles(char level) => $$"""
-        "epochs": { "epoch": "1", "voters": "{{_voters}}", "level": "{{(char.IsLetter(level) ? '8' : level)}}" }
-        """
-        + (char.IsLetter(level) ? $$""", "gateway": { "write_limits": "{{(level == 'y' ? "yes" : "no")}}" }""" : "");
+        "epochs": { "epoch": "1", "voters": "{{_voters}}", "level": "{{level}}" }
+        """;
 
     private void Answer(string algorithm, string levels, HttpStatusCode code = HttpStatusCode.OK) =>
         Cluster.Replica = (port, path) => _releases[port - 8181] == Silent ? null

@@ -123,7 +123,8 @@ public sealed class ScanTests
     [InlineData("wankeeper")]
     public async Task Entries_have_the_revisions_of_their_keys(string algorithm)
     {
-        using var store = Filled(algorithm, "");
+        using var store = Filled(algorithm, "store.revisions = off");
+        store.RestartWithRevisions();
         var reader = Reader(store);
         store.Do<PutResult>(new Put(Job(1), "once"u8.ToArray()));
         var written = store.Do<PutResult>(new Put(Job(1), "twice"u8.ToArray())).Revision;
@@ -249,14 +250,15 @@ public sealed class ScanTests
     }
 
     [Theory]
-    [InlineData("wpaxos", StoreFault.NotBegun)]
-    [InlineData("m2paxos", StoreFault.NoOrder)]
-    [InlineData("vpaxos", StoreFault.NoOrder)]
-    public void A_descending_scan_is_refused_unless_every_voter_supports_it(string algorithm, StoreFault fault)
+    [InlineData("m2paxos")]
+    [InlineData("vpaxos")]
+    public void Only_wpaxos_has_descending_scans_without_a_total_order(string algorithm)
     {
-        using var store = new StoreCluster(algorithm, new ClusterOptions { SupportedLevel = 6 });
+        using var store = new StoreCluster(algorithm);
 
-        Assert.Contains("paxi upgrade finish", store.Refused(new ScanKeys(Jobs) { Descending = true }, fault));
+        var line = store.Refused(new ScanKeys(Jobs) { Descending = true }, StoreFault.NoOrder);
+
+        Assert.Contains("except in wpaxos", line, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 using Xunit;
@@ -92,29 +91,6 @@ public sealed class AdditionTests
     }
 
     [Theory]
-    [MemberData(nameof(Protocols))]
-    public void No_addition_enters_the_log_before_the_upgrade_is_finished(string algorithm)
-    {
-        using var store = new StoreCluster(algorithm, s_zones with { StartsAtLevelZero = true }, static cluster =>
-        {
-            cluster.NotUpgraded.Add(cluster.Replicas[2]);
-            cluster.Start();
-        });
-        var nested = new Conditional([], [], [new Conditional([], [s_one], [])]);
-        Assert.Contains("is not upgraded", Finish(store).Reason, StringComparison.Ordinal);
-
-        Assert.Equal(StoreRefusals.NoAdditionsYet, store.Refused(s_one, StoreFault.NotBegun));
-        Assert.Equal(StoreRefusals.NoAdditionsYet, store.Refused(nested, StoreFault.NotBegun));
-
-        store.Cluster.NotUpgraded.Clear();
-        store.Cluster.Node(store.Cluster.Replicas[2]).Restart();
-        store.Advance(3);
-        Assert.Null(Finish(store).Error);
-        Assert.Equal(1, store.Do<AddResult>(s_one).Value);
-        store.AssertSound();
-    }
-
-    [Theory]
     [InlineData("chain")]
     [InlineData("epaxos")]
     [InlineData("kpaxos")]
@@ -127,13 +103,4 @@ public sealed class AdditionTests
 
     private static long Read(StoreCluster store, string key) =>
         long.Parse(store.Client.Execute(new Get(key)).Text!, CultureInfo.InvariantCulture);
-
-    private static ChangeEnded Finish(StoreCluster store)
-    {
-        var answers = new List<ChangeEnded>();
-        store.Cluster.World.Adopt();
-        store.Cluster.Tell(store.Cluster.Replicas[0], FinishUpgrade.Instance, ended => answers.Add((ChangeEnded)ended));
-        store.Advance(15);
-        return Assert.Single(answers);
-    }
 }

@@ -19,20 +19,18 @@ public sealed class ExtendedLevelTests
     ];
 
     [Fact]
-    public void After_an_upgrade_the_first_write_needs_every_voter_and_a_read_does_not_raise_the_level()
+    public void After_an_upgrade_the_first_write_needs_only_a_quorum()
     {
         using var store = new StoreCluster("paxos");
         store.Do<PutResult>(new Put(new string('k', 2000), default));
-        Assert.Equal(StoreFault.TooLarge, (store.Client.Execute(new Get(Key)).Store as StoreRefusal)?.Fault);
+        Assert.Null(store.Client.Execute(new Get(Key)).Error);
         Assert.Empty(store.Do<ScanResult>(new Scan(KeyRange.Of(Key))).Entries);
         store.Cluster.Node("1.3").Crash();
         store.Advance(10);
 
-        Assert.All(Writes, write => store.Refused(write, StoreFault.NotBegun));
+        Assert.All(Writes, write => Assert.Null(store.Client.Execute(write).Error));
 
         store.Cluster.Node("1.3").Start();
-        store.Advance(2);
-        Assert.All(Writes, write => Assert.Null(store.Client.Execute(write).Error));
         store.AssertSound();
     }
 

@@ -1,11 +1,8 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
-using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Store;
-using Paxi.Protocols.Tests.Scans;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -88,31 +85,6 @@ public sealed class FirstUseTests
         store.Cluster.ThrowIfFailed();
     }
 
-    [Fact]
-    public void A_minority_does_not_decide_for_the_others()
-    {
-        using var store = new StoreCluster("paxos");
-        store.Cluster.Node("1.2").Crash();
-        store.Cluster.Node("1.3").Crash();
-
-        var line = store.Refused(All with { Mode = ReadMode.Any }, StoreFault.NotBegun);
-
-        Assert.Contains("needs a majority of the voters, and replicas 1.2 and 1.3", line, StringComparison.Ordinal);
-    }
-
-    /// <summary>A replica with a custom state machine objects, as one with <c>revisions = off</c> does.</summary>
-    [Fact]
-    public void A_running_voter_of_a_new_cluster_can_still_object()
-    {
-        using var store = new StoreCluster("paxos", New, static cluster =>
-        {
-            cluster.Machines[Voters[2]] = static () => new StoreGateTests.Echo();
-            cluster.Start();
-        });
-
-        Assert.Contains("replica 1.3 has paxi", store.Refused(All, StoreFault.NotBegun), StringComparison.Ordinal);
-    }
-
     /// <summary>Release 0.1.0 bootstraps itself from the configuration, into an epoch without a cluster ID.</summary>
     [Fact]
     public void A_voter_without_the_cluster_ID_executes_nothing_of_a_new_cluster()
@@ -129,87 +101,4 @@ public sealed class FirstUseTests
         Assert.NotEqual(0, store.Cluster.Ledger.PositionsOf(Voters[0]).Sum(static position => position.Value));
         Assert.Equal(0, store.Cluster.Ledger.PositionsOf(Voters[2]).Sum(static position => position.Value));
     }
-
-    [Theory]
-    [InlineData("paxos")]
-    [InlineData("wpaxos")]
-    [InlineData("epaxos")]
-    [Trait("Category", "swarm")]
-    public void An_upgraded_cluster_needs_every_voter_for_the_first_use_and_for_no_later_one(string algorithm)
-    {
-        using var store = new StoreCluster(algorithm, New, static cluster =>
-        {
-            KeepJournalsWithoutId(cluster);
-            cluster.Start();
-        });
-        store.Advance(10);
-        Assert.Equal(2, store.Cluster.Epochs.Newest.Identity?.Since);
-        var third = store.Cluster.Node("1.3");
-        third.Crash();
-        store.Advance(3);
-        var line = store.Refused(Create, StoreFault.NotBegun);
-        Assert.Contains("needs every voter, and replica 1.3 has not answered", line, StringComparison.Ordinal);
-        Assert.Null(store.Client.Execute(new Get("k")).Value);
-
-        third.Start();
-        Assert.True(store.Do<ConditionalResult>(Create).Succeeded);
-
-        store.Advance(1);
-        third.Crash();
-        store.Cluster.Node("1.1").Restart();
-        store.Cluster.Node("1.2").Restart();
-        store.Advance(3);
-        var again = store.Do<ConditionalResult>(Create with { Else = [new Scan(KeyRange.Of("k"))] });
-        Assert.False(again.Succeeded);
-        Assert.Equal("1", Assert.Single(Assert.IsType<ScanResult>(Assert.Single(again.Results)).Entries).Text);
-        third.Start();
-        store.AssertSound();
-    }
-
-    [Theory]
-    [InlineData("wpaxos")]
-    [InlineData("epaxos")]
-    public async Task A_scan_that_reads_keys_one_by_one_is_no_first_use(string algorithm)
-    {
-        using var store = new StoreCluster(algorithm, New, static cluster =>
-        {
-            KeepJournalsWithoutId(cluster);
-            cluster.Start();
-        });
-        store.Advance(10);
-        Assert.Equal(Outcome.Done, store.Client.Execute(new Set("a", "1"u8.ToArray())).Outcome);
-        store.Advance(2);
-        var reader = ScanTests.ReaderOfUnsettledKeys(store.Client);
-        Assert.Equal("1", Assert.Single((await reader.ScanPageAsync(All, default)).Entries).Text);
-
-        store.Cluster.Node("1.3").Crash();
-        store.Advance(3);
-        Assert.Equal("1", Assert.Single((await reader.ScanPageAsync(All, default)).Entries).Text);
-        store.Refused(Create, StoreFault.NotBegun);
-    }
-
-    [Fact]
-    public void A_cluster_whose_upgrade_is_not_complete_refuses_the_first_use()
-    {
-        using var store = new StoreCluster("paxos", New, static cluster =>
-        {
-            KeepJournalsWithoutId(cluster);
-            Start(cluster, "1.1", "1.2");
-        });
-        store.Advance(10);
-
-        Assert.Contains("needs every voter", store.Refused(All, StoreFault.NotBegun), StringComparison.Ordinal);
-    }
-
-    /// <summary>The journals that release 0.1.0 leaves behind.</summary>
-    private static void KeepJournalsWithoutId(SimulatedCluster cluster)
-    {
-        foreach (var voter in Voters)
-        {
-            cluster.Node(voter).Disk.Store(EpochJournal.Decided(new Epoch(1, Voters)));
-        }
-    }
-
-    private static void Start(SimulatedCluster cluster, params string[] ids) =>
-        Array.ForEach(ids, id => cluster.Node(id).Start());
 }

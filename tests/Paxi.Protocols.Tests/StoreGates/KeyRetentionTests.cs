@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Gateway;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -46,110 +45,18 @@ public sealed class KeyRetentionTests
     }
 
     [Fact]
-    public void An_upgraded_cluster_limits_versions_by_itself_only_when_they_nearly_fill_it()
-    {
-        using var store = new StoreCluster("wpaxos", s_upgraded);
-        Overwrite(store.Client, keys: 10, times: 7);
-        store.Advance(3);
-        Assert.Equal(60 * (ValueBytes + 2), OldBytes(store).Min());
-
-        Overwrite(store.Client, keys: 10, times: 7);
-        store.Advance(3);
-        Assert.InRange(OldBytes(store).Max(), 0, Quota / 4);
-    }
-
-    [Fact]
-    public void Neither_a_store_full_of_current_values_nor_a_read_raises_the_level()
-    {
-        using var store = new StoreCluster("wpaxos", s_upgraded);
-        store.Client.Execute(new Put("small", new byte[100]));
-        store.Client.Execute(new Put("small", new byte[101]));
-        Overwrite(store.Client, keys: 20);
-        SetQuota(store, 20 * ValueBytes);
-        store.Refused(new GetRetention(), StoreFault.NotBegun);
-    }
-
-    [Theory]
-    [InlineData("wpaxos", false)]
-    [InlineData("wpaxos", true)]
-    [InlineData("kpaxos", false)]
-    public void Finishing_the_upgrade_needs_every_voter_and_limits_versions(string algorithm, bool hasOldEpochs)
-    {
-        using var store = new StoreCluster(algorithm, s_upgraded with { StartsAtLevelZero = hasOldEpochs });
-        Overwrite(store.Client, keys: 5, times: 8);
-        store.Cluster.Node("1.3").Crash();
-        var refusal = Finish(store);
-        Assert.Equal(ChangeOutcome.Refused, refusal.Outcome);
-        Assert.Matches(@"(^|replica )1\.3 (has|does) not answer", refusal.Reason);
-        store.Cluster.Node("1.3").Start();
-        store.Advance(3);
-        Assert.Equal(35 * (ValueBytes + 2), OldBytes(store).Max());
-        Assert.Equal("no", store.Cluster.StatusOf(store.First)!.Find(KernelRoles.Gateway, "write_limits"));
-
-        Assert.Null(Finish(store).Error);
-        store.Advance(3);
-        Assert.InRange(OldBytes(store).Max(), 0, Quota / 4);
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_replaced_voter_learns_whether_the_upgrade_is_finished(bool isFinished)
-    {
-        using var store = new StoreCluster("wpaxos", s_upgraded);
-        var cluster = store.Cluster;
-        Overwrite(store.Client, keys: 1);
-        Assert.Null(isFinished ? Finish(store).Error : null);
-        foreach (var replica in cluster.Replicas)
-        {
-            cluster.Node(replica).Crash();
-            cluster.Node(replica).Disk.Wipe();
-            cluster.Checks.LostDisk(replica);
-            cluster.Joining.Add(replica);
-            cluster.Node(replica).Start();
-            store.Advance(15);
-            Assert.Contains(replica, cluster.Epochs.Newest.Voters);
-            Assert.Equal(isFinished, cluster.StatusOf(replica)!.Find(KernelRoles.Gateway, "write_limits") == "yes");
-        }
-
-        // Only the journals keep the level through an outage of all replicas.
-        cluster.Nodes.ToList().ForEach(static node => node.Restart());
-        store.Advance(3);
-        Overwrite(store.Client, keys: 5, times: 8);
-        Assert.Equal(isFinished, OldBytes(store).Max() <= Quota / 4);
-    }
-
-    [Fact]
-    public void A_refusal_names_the_silent_voters()
-    {
-        using var store = new StoreCluster("wpaxos", s_upgraded with { Nodes = 5 });
-        store.Cluster.Node("1.4").Crash();
-        store.Cluster.Node("1.5").Crash();
-        var refusal = store.Cluster.AddClient([store.First]).Execute(s_twoVersions);
-        Assert.Contains("replicas 1.4 and 1.5 have not answered", refusal.Error, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("paxos", "")]
-    [InlineData("wpaxos", "store.revisions = off")]
-    public void Finishing_succeeds_where_the_level_has_no_use(string algorithm, string settings)
-    {
-        using var store = new StoreCluster(algorithm, new() { Settings = settings, IsNew = true });
-        Assert.Null(Finish(store).Error);
-    }
-
-    [Fact]
-    public void The_earlier_consent_of_a_voter_that_may_be_rolled_back_does_not_count()
+    public void An_upgraded_cluster_limits_versions_while_a_voter_is_down()
     {
         using var store = new StoreCluster("wpaxos", s_upgraded);
         var client = store.Cluster.AddClient([store.First]);
         store.Cluster.Node("1.3").Crash();
-        Assert.Matches(@"1\.3 has not answered", client.Execute(s_twoVersions).Error);
-        store.Cluster.Node("1.2").Crash();
         store.Advance(3);
+
+        Overwrite(client, keys: 10, times: 7);
+
         store.Cluster.Node("1.3").Start();
-        store.Advance(3);
-        Assert.Matches(@"1\.2 has not answered", client.Execute(s_twoVersions).Error);
+        store.AssertSound();
+        Assert.All(OldBytes(store), static bytes => Assert.InRange(bytes, 1, Quota / 4));
     }
 
     [Fact]
@@ -207,7 +114,7 @@ public sealed class KeyRetentionTests
             Random = null!,
             StoreMonitor = new(),
         };
-        context.StoreMonitor.RaiseLevel(FeatureLevel.WriteLimits);
+        context.StoreMonitor.Allow(FeatureLevel.WriteLimits);
         var floors = new KeyFloors(context, context.StoreMonitor.Attach(new KeyValueStore()));
 
         Assert.Null(floors.Stamp(StoreBodies.Keyed([(byte)KeyValueOperation.Delete, 1, 107], limit: new(1000))));
@@ -231,7 +138,7 @@ public sealed class KeyRetentionTests
     }
 
     [Fact]
-    public void With_room_to_spare_a_key_keeps_its_versions_and_the_level_is_not_raised()
+    public void With_room_to_spare_a_key_keeps_its_versions()
     {
         using var store = new StoreCluster("wpaxos", s_upgraded);
         Overwrite(store.Client, keys: 1, times: 20);
@@ -240,10 +147,6 @@ public sealed class KeyRetentionTests
         Assert.Equal(Outcome.Failed, store.Client.Execute(new TrimKey(new("k0"), 1)).Outcome);
         store.Advance(3);
         Assert.Equal(16, Versions(store, "k0"));
-
-        store.Cluster.Node("1.3").Crash();
-        store.Advance(3);
-        Assert.Matches("needs every voter", store.Refused(s_twoVersions, StoreFault.NotBegun));
     }
 
     [Theory]
@@ -257,18 +160,16 @@ public sealed class KeyRetentionTests
     }
 
     [Fact]
-    public void A_full_store_says_what_takes_the_space_and_recovers_when_the_last_voter_agrees()
+    public void A_full_store_says_what_takes_the_space_and_recovers_when_revisions_are_allowed()
     {
-        using var store = new StoreCluster("wpaxos", s_upgraded);
-        store.Cluster.Node("1.3").Crash();
-        store.Advance(3);
+        var options = s_upgraded with { Settings = $"{s_upgraded.Settings}, store.revisions = off" };
+        using var store = new StoreCluster("wpaxos", options);
         var error = Enumerable.Range(0, 160).Select(key => store.Client.Execute(new Set($"k{key % 10}", Value())).Error)
             .First(static error => error is not null);
-        Assert.Matches(@"values take 39\.1 KiB, old versions 3\d\d.* KiB.*once every voter is upgraded", error);
+        Assert.Matches(@"values take 39\.1 KiB, old versions 3\d\d.* KiB", error);
 
-        store.Cluster.Node("1.1").Restart();
-        store.Cluster.Node("1.3").Start();
-        store.Advance(8);
+        store.RestartWithRevisions();
+        store.Advance(5);
         Assert.All(OldBytes(store), static bytes => Assert.InRange(bytes, 1, Quota / 4));
         Overwrite(store.Client, keys: 20);
         store.AssertSound();
@@ -365,8 +266,6 @@ public sealed class KeyRetentionTests
         Assert.Null(Ask<QuotaChanged>(store, new ChangeQuota(1, bytes)).Error);
         store.Advance(4);
     }
-
-    private static ChangeEnded Finish(StoreCluster store) => Ask<ChangeEnded>(store, FinishUpgrade.Instance);
 
     private static T Ask<T>(StoreCluster store, object request)
     {

@@ -50,8 +50,9 @@ public sealed class KeyRevisionTests
     [Fact]
     public void A_key_from_before_has_no_revision_until_a_write_names_it()
     {
-        using var store = new StoreCluster("wpaxos");
+        using var store = new StoreCluster("wpaxos", new ClusterOptions { Settings = "store.revisions = off" });
         Send(store, store.Client, new Set("k", Value), new Set("k", Value));
+        store.RestartWithRevisions();
         Assert.Equal((StoreResult.NoRevision, StoreResult.NoRevision, 1), Numbers(store));
 
         Assert.False(store.Do<ConditionalResult>(PutIf(Condition.ModifiedAt("k", 0))).Succeeded);
@@ -70,46 +71,6 @@ public sealed class KeyRevisionTests
 
         Assert.Equal(StoreResult.NoRevision, result.Revision);
         Assert.Equal(3, ((ScanResult)result.Results[2]).Entries[0].ModRevision);
-    }
-
-    [Fact]
-    public void Until_every_voter_agrees_only_what_is_new_is_refused()
-    {
-        using var store = new StoreCluster("m2paxos");
-        store.Cluster.Node("1.3").Crash();
-        store.Advance(10);
-
-        var line = store.Refused(new Put("k", Value), StoreFault.NotBegun);
-        Assert.Contains("needs every voter, and replica 1.3 has not answered", line, StringComparison.Ordinal);
-        var created = store.Do<ConditionalResult>(PutIf(Condition.Absent("k")));
-        Assert.Equal((true, StoreResult.NoRevision), (created.Succeeded, created.Revision));
-
-        store.Cluster.Node("1.3").Start();
-        store.Advance(2);
-        Assert.Equal(2, store.Do<PutResult>(new Put("k", Value)).Revision);
-        store.AssertSound();
-    }
-
-    /// <summary>The list in FeatureLevel.cs. With a voter down, a command that asks for the level names it.</summary>
-    [Fact]
-    public void Only_commands_that_use_the_revision_of_a_key_ask_for_the_level()
-    {
-        using var store = new StoreCluster("m2paxos");
-        store.Cluster.Node("1.3").Crash();
-        store.Advance(10);
-
-        StoreCommand[] asking =
-        [
-            new Put("k", Value), Read, new DeleteRange(Read.Range), PutIf(Condition.ModifiedAt("k", 0)),
-            PutIf(Condition.CreatedAt("k", 0)), new Conditional([], [Read with { MinModRevision = 1 }], []),
-            PutIf(new Condition(Read.Range, EntryField.Version, Relation.Equal) { Number = 1 }),
-            PutIf(new Condition(Read.Range, EntryField.Lease, Relation.Equal)),
-        ];
-        Array.ForEach(asking, command => store.Refused(command, StoreFault.NotBegun));
-
-        store.Do<ConditionalResult>(new Conditional([Condition.Absent("k")], [new Put("k", Value), Read], []));
-        store.Refused(Read with { Revision = 1 }, StoreFault.NoOrder);
-        store.Refused(new DeleteRange(KeyRange.All), StoreFault.NoOrder);
     }
 
     /// <summary>That cache grants a lease before it writes an entry that expires, and fails without it.</summary>

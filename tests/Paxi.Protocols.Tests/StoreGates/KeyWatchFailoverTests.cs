@@ -20,34 +20,16 @@ public sealed class KeyWatchFailoverTests
 
     /// <summary>Zone 2 is cut off before the keys are written, and keeps serving watches.</summary>
     [Theory]
-    [InlineData("wpaxos", false)]
-    [InlineData("wpaxos", true)]
-    [InlineData("m2paxos", false)]
-    [InlineData("kpaxos", true)]
+    [InlineData("wpaxos")]
+    [InlineData("m2paxos")]
+    [InlineData("kpaxos")]
     [Trait("Category", "swarm")]
-    public void A_failover_to_a_lagging_zone_reports_nothing_from_before_the_start(string algorithm, bool hasRevisions)
+    public void A_failover_to_a_lagging_zone_reports_nothing_from_before_the_start(string algorithm)
     {
         using var store = new StoreCluster(algorithm, new ClusterOptions { Zones = 3, Settings = "grid.fz = 1" });
-        if (hasRevisions)
-        {
-            store.Do<PutResult>(new Actors.Store.Put("other", default));
-        }
-
         Write(store, Set("k/deleted", "1"), Set("k/changed", "1"));
         SetZoneCut(store, 2, true);
         Write(store, new Delete("k/deleted"), Set("k/changed", "2"), Set("k/created", "1"));
-
-        // Enabling revisions needs every voter. Zone 2 answers, but is cut off again before it can repair anything.
-        var client = store.Cluster.AddClient([ReplicaId.Parse("1.1")]);
-        if (!hasRevisions)
-        {
-            var isEnabled = false;
-            client.Send(new Scan(KeyRange.Of("other")) { Mode = ReadMode.Any }, _ => isEnabled = true);
-            SetZoneCut(store, 2, false);
-            store.Cluster.World.Run(() => isEnabled, TimeSpan.FromSeconds(1));
-            Assert.True(isEnabled);
-            SetZoneCut(store, 2, true);
-        }
 
         var watcher = new KeyListener(store, KeyRange.Prefix("k/"), replicas: ["3.1", "2.1"]);
         Assert.False(store.Cluster.HasConverged());
@@ -74,13 +56,13 @@ public sealed class KeyWatchFailoverTests
         Assert.Equal(["gap"], watcher.Heard);
     }
 
-    /// <summary>The write is admitted before revisions are enabled, and decided after the watch began.</summary>
+    /// <summary>A replica with revisions off admits the write, which is decided after the watch began.</summary>
     [Theory]
     [InlineData("1", "k 0 1 gap")]
     [InlineData(null, "k 0  gap")]
     public void A_change_without_a_revision_is_reported_once_and_moves_no_key(string? value, string expected)
     {
-        using var store = new StoreCluster("wpaxos", s_twoZones);
+        using var store = new StoreCluster("wpaxos", s_twoZones, StartZone1WithoutRevisions);
         Write(store, Set("k", "0"));
         var owner = store.Cluster.LeaderOf("k");
         store.Cluster.Node("1.2").Disk.Stall(TimeSpan.FromSeconds(1.5));
@@ -109,7 +91,8 @@ public sealed class KeyWatchFailoverTests
                 [WPaxosRoles.Learner] = Seams.Hands(WithoutAnnouncementsOfZone1),
             },
         };
-        using var store = new StoreCluster(new PlantedProtocol(deaf), s_twoZones with { Settings = "grid.fz = 0" });
+        using var store = new StoreCluster(
+            new PlantedProtocol(deaf), s_twoZones with { Settings = "grid.fz = 0" }, StartZone1WithoutRevisions);
         Write(store, Set("k/remote", "1"));
         var local = store.Cluster.AddClient([ReplicaId.Parse("2.2")], zone: 2);
         local.Execute(Set("k/local", "1"));
@@ -119,12 +102,15 @@ public sealed class KeyWatchFailoverTests
         store.Advance(10);
         local.Execute(Set("k/local", "2"));
         store.Advance(3);
-        Assert.Equal(["gap", "k/local 2 2"], watcher.Heard);
+        Assert.Equal(["gap", "k/local 3 2"], watcher.Heard);
 
         static ReplicaContext WithoutAnnouncementsOfZone1(ReplicaContext context) =>
             context.Sending((to, message) => context.Self.Zone == 1 && to?.Zone == 2
                 && message is (Decided or ObjectState) ? null : message);
     }
+
+    private static void StartZone1WithoutRevisions(SimulatedCluster cluster) =>
+        StoreCluster.StartWithoutRevisions(cluster, cluster.Replicas.Where(static replica => replica.Zone == 1));
 
     private static Set Set(string key, string value) => new(key, Encoding.UTF8.GetBytes(value));
 

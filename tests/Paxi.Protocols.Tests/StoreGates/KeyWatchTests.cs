@@ -35,7 +35,7 @@ public sealed class KeyWatchTests
         store.Advance(1);
         store.Client.Execute(new Transact([Set("a/new", "3"), Set("a/new", "4"), Set("b", "5")]));
         store.Advance(3);
-        Assert.Equal(["a/old 2 2", "a/old 3 ", "a/new 2 3", "a/new 3 4"], watcher.Heard);
+        Assert.Equal(["a/old 3 2", "a/old 4 ", "a/new 2 3", "a/new 3 4"], watcher.Heard);
         Assert.Equal([s_serving], watcher.Replicas);
     }
 
@@ -43,9 +43,10 @@ public sealed class KeyWatchTests
     [Fact]
     public void The_delete_of_a_key_without_a_revision_reaches_a_watch_from_a_revision()
     {
-        using var store = new StoreCluster("wpaxos", s_twoZones);
+        using var store = new StoreCluster("wpaxos", s_twoZones, StoreCluster.StartWithoutRevisions);
         store.Client.Execute(Set("k", "old"));
         store.Advance(1);
+        store.RestartWithRevisions();
         var watcher = new KeyListener(store, KeyRange.Of("k"), fromRevision: 1);
         store.Client.Execute(new Delete("k"));
         store.Advance(1);
@@ -110,9 +111,10 @@ public sealed class KeyWatchTests
     public void Revisions_begin_above_the_floor_and_a_watch_sees_no_gap_in_that(string algorithm)
     {
         using var store = new StoreCluster(
-            algorithm, s_twoZones with { Settings = "store.revision-floor = 9000000000" });
+            algorithm, s_twoZones with { Settings = "store.revision-floor = 9000000000" }, StoreCluster.StartWithoutRevisions);
         store.Client.Execute(Set("restored", "0"));
         store.Advance(1);
+        store.RestartWithRevisions();
         var watcher = new KeyListener(store, KeyRange.All);
         Assert.Equal(9_000_000_000, store.Do<ConditionalResult>(
             new Conditional([Condition.ModifiedAt("restored", 1)], [new Put("restored", default)], [])).Revision);
@@ -134,10 +136,11 @@ public sealed class KeyWatchTests
             {
                 cluster.OwnSettings[s_serving] =
                     ConfigurationFactory.ParseString("store.revision-floor = 0").WithFallback(cluster.Settings);
-                cluster.Start();
+                StoreCluster.StartWithoutRevisions(cluster);
             });
         store.Client.Execute(Set("restored", "0"));
         store.Advance(1);
+        store.RestartWithRevisions();
         var watcher = new KeyListener(store, KeyRange.All);
         store.Client.Execute(Set("restored", "1"));
         store.Advance(1);

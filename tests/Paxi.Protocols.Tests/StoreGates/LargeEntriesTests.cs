@@ -50,51 +50,19 @@ public sealed class LargeEntriesTests
     }
 
     [Fact]
-    public void The_first_large_entry_needs_every_voter()
+    public void A_read_changes_nothing_in_a_store_without_revisions()
     {
         using var store = new StoreCluster("paxos");
-        store.Cluster.Node("1.3").Crash();
-        store.Advance(10);
+        var state = (KeyValueStore)store.Cluster.Ledger.Reference;
+        Command[] reads =
+        [
+            new Get(LongKey), new Get(LongKey) { Mode = ReadMode.Log }, new GetHistory(LongKey),
+            new GetStoreStatus { Mode = ReadMode.Log }, new GetRetention { Mode = ReadMode.Log },
+        ];
 
-        var refused = store.Client.Execute(new Set(LongKey, default));
-        Assert.Equal(Outcome.Failed, refused.Outcome);
-        Assert.Contains("needs every voter, and replica 1.3 has not answered", refused.Error, StringComparison.Ordinal);
-        store.Refused(new Put(LongKey, default), StoreFault.NotBegun);
-        store.Do<PutResult>(new Put(LongKey[..KeyValueStore.MaxKeyBytes], default));
+        Assert.All(reads, read => Assert.Null(store.Client.Execute(read).Error));
 
-        store.Cluster.Node("1.3").Start();
-        store.Advance(2);
-        store.Do<ConditionalResult>(new Conditional([], [new Put(LongKey, default)], []));
-        store.AssertSound();
-    }
-
-    [Fact]
-    public void A_read_does_not_raise_the_level()
-    {
-        using var store = new StoreCluster("paxos");
-        store.Do<PutResult>(new Put("k", default));
-        var compare = new Conditional(
-            [new Condition(KeyRange.Of("k"), EntryField.Value, Relation.Equal) { Value = LongValue }], [], []);
-
-        foreach (var read in new Command[]
-        {
-            new Get(LongKey), new Get(LongKey) { Mode = ReadMode.Any }, new GetHistory(LongKey), compare,
-        })
-        {
-            Assert.Equal(StoreFault.TooLarge, (store.Client.Execute(read).Store as StoreRefusal)?.Fault);
-        }
-
-        // The first large write still needs every voter, so they have not agreed yet.
-        store.Advance(2);
-        store.Cluster.Node("1.3").Crash();
-        store.Advance(10);
-        store.Refused(new Put(LongKey, default), StoreFault.NotBegun);
-
-        store.Cluster.Node("1.3").Start();
-        store.Advance(2);
-        Assert.Equal(Outcome.Done, store.Client.Execute(new Set(LongKey, "v"u8.ToArray())).Outcome);
-        Assert.Equal(1, store.Client.Execute(new Get(LongKey)).Value?.Length);
-        Assert.False(store.Do<ConditionalResult>(compare).Succeeded);
+        Assert.Equal((FeatureLevel.Plain, 0), (state.Retention.Level, state.Notification.Revision));
         store.AssertSound();
     }
 

@@ -7,18 +7,12 @@ namespace Paxi.Protocols.Tests.StoreGates;
 public sealed class LeaseScopeTests
 {
     [Fact]
-    public void Only_the_first_scope_needs_every_voter_and_all_replicas_decide_alike()
+    public void All_replicas_decide_alike_about_a_scope()
     {
         using var store = new StoreCluster(
             "paxos", new ClusterOptions { Settings = "snapshot.every-slots = 4, snapshot.retain-slots = 0" });
         var lease = store.Do<LeaseResult>(new GrantLease(TimeSpan.FromHours(1))).Id;
         var put = new Put("a/k", default) { Lease = lease, LeaseScope = new([KeyRange.Prefix("a/")]) };
-        store.Cluster.Node("1.3").Crash();
-        store.Advance(10);
-        store.Refused(put, StoreFault.NotBegun);
-
-        store.Cluster.Node("1.3").Start();
-        store.Advance(2);
         store.Do<PutResult>(put);
         store.Cluster.Node("1.1").Restart();
         store.Cluster.Node("1.2").Restart();

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.StoreGates;
 
-/// <summary>A new cluster starts at the highest feature level, so a quorum is enough for every command.</summary>
+/// <summary>Gateways assume the highest feature level of the store, so a quorum is enough for every command.</summary>
 [Trait("Category", "medium")]
 public sealed class NewClusterLevelTests
 {
@@ -68,20 +68,8 @@ public sealed class NewClusterLevelTests
         store.AssertSound();
     }
 
-    [Theory]
-    [InlineData("paxos")]
-    [InlineData("wpaxos")]
-    public void Revisions_that_are_off_stay_off(string algorithm)
-    {
-        using var store = new StoreCluster(algorithm, New with { Settings = "store.revisions = off" });
-
-        var line = store.Refused(new Put("k", default), StoreFault.NotBegun);
-
-        Assert.EndsWith("store.revisions = off", line, StringComparison.Ordinal);
-    }
-
     [Fact]
-    public void A_cluster_that_a_replica_of_an_earlier_release_helped_to_bootstrap_asks_every_voter()
+    public void A_cluster_that_a_replica_of_an_earlier_release_helped_to_bootstrap_needs_only_a_quorum()
     {
         using var store = new StoreCluster("paxos", New, static cluster =>
         {
@@ -92,11 +80,11 @@ public sealed class NewClusterLevelTests
         store.Cluster.Node("1.3").Crash();
         store.Advance(10);
 
-        Assert.Contains("needs every voter", store.Refused(LargePut, StoreFault.NotBegun), StringComparison.Ordinal);
+        UseHighestLevel(store);
     }
 
     [Fact]
-    public void Every_ID_returns_its_features_and_excludes_release_0_2_0_only_above_its_level()
+    public void Every_ID_returns_its_features()
     {
         var random = new Random(1);
         foreach (var level in Enum.GetValues<FeatureLevel>())
@@ -107,7 +95,6 @@ public sealed class NewClusterLevelTests
                 var id = features.NewId(random);
                 Assert.Equal(features, BootstrapFeatures.Of(id));
                 Assert.Equal(default, BootstrapFeatures.CommonTo([id, (ulong)random.NextInt64(1, long.MaxValue)]));
-                Assert.Equal(level > FeatureLevel.Revisions, LevelFingerprint.Of(7, FeatureLevel.Plain, id) != 7);
             }
         }
     }

@@ -1,6 +1,4 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 using Xunit;
@@ -45,27 +43,6 @@ public sealed class RetentionTests
     }
 
     [Fact]
-    public void The_first_change_needs_every_voter_although_revisions_do_not()
-    {
-        using var store = new StoreCluster("paxos");
-        store.Cluster.Node("1.3").Crash();
-        store.Advance(10);
-        Reply? scan = null;
-        store.Client.Send(new Scan(KeyRange.All), reply => scan = reply);
-
-        var line = store.Refused(TwoVersions, StoreFault.NotBegun);
-        Assert.Contains("needs every voter, and replica 1.3 has not answered", line, StringComparison.Ordinal);
-        store.Refused(new BumpRevision(9), StoreFault.NotBegun);
-        Assert.Equal(Outcome.Done, scan?.Outcome);
-        Assert.Equal(16, store.Do<RetentionResult>(new GetRetention { Mode = ReadMode.Any }).MaxVersions);
-
-        store.Cluster.Node("1.3").Start();
-        store.Advance(2);
-        Assert.Equal(2, store.Do<RetentionResult>(TwoVersions).MaxVersions);
-        store.AssertSound();
-    }
-
-    [Fact]
     public void A_client_cannot_send_the_gateways_command_and_other_protocols_refuse_all()
     {
         using var store = new StoreCluster("paxos");
@@ -91,18 +68,16 @@ public sealed class RetentionTests
     }
 
     [Fact]
-    public void A_store_that_is_full_of_old_versions_frees_them_when_the_last_voter_returns()
+    public void A_store_that_is_full_of_old_versions_frees_them_while_a_voter_is_down()
     {
         using var store = new StoreCluster("paxos", new ClusterOptions { Settings = "store.quota = 100000" });
         store.Cluster.Node("1.3").Crash();
         store.Advance(10);
         Overwrite(store, 8, 10_000);
-        var large = new Set("new", new byte[60_000]);
-        Assert.Equal(Outcome.Failed, store.Client.Execute(large).Outcome);
+        store.Advance(1);
+        Assert.Equal(Outcome.Done, store.Client.Execute(new Set("new", new byte[60_000])).Outcome);
 
         store.Cluster.Node("1.3").Start();
-        store.Advance(5);
-        Assert.Equal(Outcome.Done, store.Client.Execute(large with { Key = "later" }).Outcome);
         store.AssertSound();
     }
 
@@ -127,16 +102,6 @@ public sealed class RetentionTests
         var retention = store.Do<RetentionResult>(new GetRetention());
         Assert.Equal((0, false), (retention.OldVersionBytes, retention.IsTrimming));
         store.AssertSound();
-    }
-
-    [Fact]
-    public void A_fingerprint_changes_with_the_first_level_that_release_0_2_0_lacks()
-    {
-        const uint Settings = uint.MaxValue;
-        Assert.Equal(Settings, LevelFingerprint.Of(Settings, FeatureLevel.Revisions));
-        Assert.NotEqual(Settings, LevelFingerprint.Of(Settings, FeatureLevel.Retention));
-        Assert.True(LevelFingerprint.Matches(Settings, LevelFingerprint.Of(Settings, FeatureLevel.Supported)));
-        Assert.False(LevelFingerprint.Matches(Settings, LevelFingerprint.Of(Settings, FeatureLevel.Supported + 1)));
     }
 
     private static void Overwrite(StoreCluster store, int times, int bytes)

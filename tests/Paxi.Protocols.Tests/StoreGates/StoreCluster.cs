@@ -1,3 +1,4 @@
+using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
@@ -35,6 +36,35 @@ internal sealed class StoreCluster : IDisposable
     public ReplicaId First => Cluster.Protocol.ProposesAnywhere ? Cluster.Replicas[0] : Cluster.Leader!.Value;
 
     public void Advance(double seconds) => Cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+
+    /// <summary>Starts all voters with revisions off, so that keys are written without one.</summary>
+    public static void StartWithoutRevisions(SimulatedCluster cluster) =>
+        StartWithoutRevisions(cluster, cluster.Replicas);
+
+    /// <summary>Starts all voters, and the given ones with revisions off.</summary>
+    public static void StartWithoutRevisions(SimulatedCluster cluster, IEnumerable<ReplicaId> replicas)
+    {
+        foreach (var replica in replicas)
+        {
+            Configure(cluster, replica, "store.revisions = off");
+        }
+
+        cluster.Start();
+    }
+
+    /// <summary>Restarts all voters with these settings in addition to their own.</summary>
+    public void RestartWith(string settings)
+    {
+        foreach (var replica in Cluster.Replicas)
+        {
+            Configure(Cluster, replica, settings);
+            Cluster.Node(replica).Restart();
+        }
+
+        Advance(5);
+    }
+
+    public void RestartWithRevisions() => RestartWith("store.revisions = on-use");
 
     /// <summary>Cuts or restores the links between these replicas and all others.</summary>
     public void SetCut(Func<ReplicaId, bool> isInside, bool isCut)
@@ -100,4 +130,10 @@ internal sealed class StoreCluster : IDisposable
     }
 
     public void Dispose() => Cluster.Dispose();
+
+    private static void Configure(SimulatedCluster cluster, ReplicaId replica, string settings)
+    {
+        var earlier = cluster.OwnSettings.TryGetValue(replica, out var own) ? own : cluster.Settings;
+        cluster.OwnSettings[replica] = ConfigurationFactory.ParseString(settings).WithFallback(earlier);
+    }
 }

@@ -59,8 +59,9 @@ public sealed class TransactionRevisionTests
     [Fact]
     public async Task Nothing_accepts_a_missing_revision()
     {
-        using var store = new StoreCluster("wpaxos");
+        using var store = new StoreCluster("wpaxos", start: StoreCluster.StartWithoutRevisions);
         store.Client.Execute(new Set("old", "v"));
+        store.RestartWithRevisions();
         var client = new StoreClient((sent, _) => Task.FromResult(store.Client.Execute(sent)), TimeProvider.System);
         var page = await client.ScanPageAsync(new Scan(KeyRange.All), default);
         var old = store.Do<ScanResult>(Read("old"));

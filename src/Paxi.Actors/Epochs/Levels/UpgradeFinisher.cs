@@ -11,8 +11,7 @@ internal sealed record FinishUpgrade : INoSerializationVerificationNeeded
 
 /// <summary>
 /// Implements <c>paxi upgrade finish</c>, after which no rollback is possible. It raises the format version
-/// (<see cref="Epoch.Level"/>) on request, once every voter supports it, and then has the gateway enable the store's
-/// write limits.
+/// (<see cref="Epoch.Level"/>) on request, once every voter supports it.
 /// </summary>
 /// <remarks>
 /// Only answers after the request count, because a voter may have been rolled back. One epoch is enough, because the
@@ -55,7 +54,7 @@ internal sealed class UpgradeFinisher(
         var (epoch, unconfirmed) = (state.Current, Unconfirmed(request).ToList());
         if (HasLevel)
         {
-            EnableLimits(request as Enabling ?? new Enabling(request.Reply, request.Since, NextDeadline));
+            End(request, ChangeEnded.Done(epoch));
         }
         else if (request is Asking && IsConfirmed(request))
         {
@@ -69,15 +68,6 @@ internal sealed class UpgradeFinisher(
         {
             End(request, request is Proposing ? ChangeEnded.Unknown(epoch, "the voters did not decide in time")
                 : ChangeEnded.Refused(epoch, unconfirmed.Count == 0 ? Busy : Explain(unconfirmed, request.Since)));
-        }
-    }
-
-    public void OnDecided(WriteLimitsDecided decided)
-    {
-        if (_request is Enabling request)
-        {
-            var epoch = state.Current;
-            End(request, decided.Obstacle is { } reason ? ChangeEnded.Refused(epoch, reason) : ChangeEnded.Done(epoch));
         }
     }
 
@@ -107,19 +97,6 @@ internal sealed class UpgradeFinisher(
         }
 
         return state.IsVoter ? null : ChangeEnded.Refused(epoch, $"{state.Self} has no vote; ask a voter");
-    }
-
-    private void EnableLimits(Enabling request)
-    {
-        _request = request;
-        if (host.Now < request.Deadline + (TimeoutIntervals * options.HeartbeatInterval))
-        {
-            host.TellReplica(new EnableWriteLimits(GivesUp: host.Now >= request.Deadline));
-        }
-        else
-        {
-            End(request, ChangeEnded.Unknown(state.Current, $"the roles of {state.Self} are not running"));
-        }
     }
 
     private bool IsConfirmed(Request request) =>
@@ -156,9 +133,5 @@ internal sealed class UpgradeFinisher(
         : Request(Reply, Since, Deadline);
 
     private sealed record Proposing(Action<object> Reply, TimeSpan Since, TimeSpan Deadline)
-        : Request(Reply, Since, Deadline);
-
-    /// <summary>The epoch has its level, and the gateway asks the voters.</summary>
-    private sealed record Enabling(Action<object> Reply, TimeSpan Since, TimeSpan Deadline)
         : Request(Reply, Since, Deadline);
 }

@@ -12,7 +12,9 @@ namespace Paxi.Actors.Replicas;
 ///     | 0 (1 bit), random (63 bits)     no features
 /// </code>
 /// </summary>
-/// <param name="Level">The feature level of the key-value store.</param>
+/// <param name="Level">
+/// The feature level of the key-value store. This release assumes the highest one, but release 1f541300 reads it.
+/// </param>
 /// <param name="Version">The version of a custom state machine; 0 for the key-value store.</param>
 internal readonly record struct BootstrapFeatures(FeatureLevel Level, byte Version)
 {

@@ -3,11 +3,10 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Prevents a replica of an older release from receiving commands that it cannot execute. Each envelope (a message
-/// between replicas) has a fingerprint, which is a hash of the sender's settings. Once the voters have agreed on a
-/// feature level above <see cref="FeatureLevel.Revisions"/>, the difference is added to it. A replica accepts the
-/// levels that it supports. Any other level looks like different settings, so the replica ignores the envelope and
-/// neither executes nor votes.
+/// Each envelope (a message between replicas) has a fingerprint, which is a hash of the sender's settings, plus the
+/// distance of the sender's <see cref="FeatureLevel"/> from <see cref="FeatureLevel.Revisions"/>. A receiver accepts
+/// every level that it can execute. A gateway of release 1f541300 also enables <see cref="FeatureLevel.WriteLimits"/>
+/// when it sees that level, so a replica with <c>store.revisions = off</c> must not send it.
 /// </summary>
 internal static class LevelFingerprint
 {
@@ -16,9 +15,7 @@ internal static class LevelFingerprint
     /// </summary>
     public const uint Any = 0;
 
-    /// <param name="cluster">The cluster ID. It encodes the level at which the cluster was bootstrapped.</param>
-    public static uint Of(uint settings, FeatureLevel agreed, ulong cluster = 0) =>
-        unchecked(settings + Math.Max(Offset(agreed), Offset(BootstrapFeatures.Of(cluster).Level)));
+    public static uint Of(uint settings, FeatureLevel level) => unchecked(settings + Offset(level));
 
     public static bool Matches(uint settings, uint received) =>
         unchecked(received - settings) <= Offset(FeatureLevel.Supported);

@@ -1,4 +1,5 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Replicas;
 
@@ -76,6 +77,9 @@ public sealed record ProtocolPromises(
     /// every replica stores every key and runs a <see cref="KeyTrimmer"/>.
     /// </summary>
     internal bool LimitsVersions { get; init; }
+
+    /// <summary>The highest level of the key-value store for which the protocol has a use.</summary>
+    internal FeatureLevel StoreLevel => LimitsVersions ? FeatureLevel.WriteLimits : FeatureLevel.Extended;
 
     /// <summary>Whether each key has its own order, and so its own revisions.</summary>
     public bool HasKeyLogs => Owners && Transactions && !OneLog;

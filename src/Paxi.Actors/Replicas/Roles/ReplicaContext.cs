@@ -248,7 +248,7 @@ public sealed record ReplicaContext
     internal (long Used, long? Quota) QuotaUsage =>
         (Usage.Bytes, Usage.QuotaBytes > 0 ? Usage.QuotaBytes : DefaultQuota);
 
-    /// <summary>Whether the voters have agreed on the feature level at which keys may forget sessions.</summary>
+    /// <summary>Whether keys may forget sessions.</summary>
     internal bool AllowsSessionTrims => StoreMonitor is { AllowsWriteLimits: true };
 
     /// <summary>Sets the text after "reclaiming deleted keys waits for" in a quota error; null omits both.</summary>

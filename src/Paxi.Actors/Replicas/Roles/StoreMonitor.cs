@@ -11,12 +11,10 @@ internal sealed record StoreSignal(string Name) : IAdmissionMessage, INoSerializ
 {
     public static readonly StoreSignal Ticked = new(nameof(Ticked));
     public static readonly StoreSignal TickDue = new(nameof(TickDue));
-    public static readonly StoreSignal AskDue = new(nameof(AskDue));
     public static readonly StoreSignal BeginDue = new(nameof(BeginDue));
     public static readonly StoreSignal TrimBegan = new(nameof(TrimBegan));
     public static readonly StoreSignal ExpiryDue = new(nameof(ExpiryDue));
     public static readonly StoreSignal TrimDue = new(nameof(TrimDue));
-    public static readonly StoreSignal PeerHasWriteLimits = new(nameof(PeerHasWriteLimits));
 }
 
 /// <summary>
@@ -40,7 +38,8 @@ internal sealed class StoreMonitor
     private long _oldVersionBytes;
     private long _maxContentBytes = long.MaxValue;
     private volatile bool _isTrimming;
-    private volatile FeatureLevel _level;
+    private volatile bool _allowsRevisions;
+    private volatile bool _allowsWriteLimits;
     private volatile KeyRetentionLimits _keyLimits = KeyRetentionLimits.None;
 
     /// <summary>Whether the state machine is the key-value store; null until one is created.</summary>
@@ -56,11 +55,14 @@ internal sealed class StoreMonitor
 
     public bool HasRevisions => Revision > 0;
 
-    /// <summary>The highest feature level that the voters are known to have agreed on.</summary>
-    public FeatureLevel Level => _level == FeatureLevel.Plain && HasRevisions ? FeatureLevel.Revisions : _level;
+    /// <summary>
+    /// Whether revisions may be used. It is false only with <c>store.revisions = off</c>, and only while the store has
+    /// none, because revisions that are enabled stay enabled.
+    /// </summary>
+    public bool AllowsRevisions => _allowsRevisions || HasRevisions;
 
-    /// <summary>Whether the voters have agreed on <see cref="FeatureLevel.WriteLimits"/>.</summary>
-    public bool AllowsWriteLimits => _level >= FeatureLevel.WriteLimits && IsStore == true;
+    /// <summary>Whether writes may limit what their keys retain (<see cref="FeatureLevel.WriteLimits"/>).</summary>
+    public bool AllowsWriteLimits => _allowsWriteLimits && IsStore == true;
 
     /// <summary>Whether any replica has nearly reached its quota. The gateway sets it.</summary>
     public bool IsNearlyFull { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
@@ -84,15 +86,17 @@ internal sealed class StoreMonitor
     /// </summary>
     public bool IsTrimming => _isTrimming;
 
-    /// <summary>Raises <see cref="Level"/> to the given level if that is higher.</summary>
-    public void RaiseLevel(FeatureLevel level)
+    /// <summary>Permanently allows the features of a level that is configured, or that the store has used.</summary>
+    public void Allow(FeatureLevel level)
     {
-        if (level > _level)
+        if (level >= FeatureLevel.Revisions)
         {
-            lock (_gate)
-            {
-                _level = level > _level ? level : _level;
-            }
+            _allowsRevisions = true;
+        }
+
+        if (level >= FeatureLevel.WriteLimits)
+        {
+            _allowsWriteLimits = true;
         }
     }
 
@@ -113,7 +117,7 @@ internal sealed class StoreMonitor
         (states.Erased, states.Loaded) = (deadlines.OnErased, deadlines.OnLoaded);
         states.Decided = (key, record, lockRecord, owner, now) =>
         {
-            RaiseLevel(record.Metadata.Mod > 0 ? FeatureLevel.PerKey : FeatureLevel.Plain);
+            Allow(record.Metadata.Mod > 0 ? FeatureLevel.PerKey : FeatureLevel.Plain);
             if (record.Metadata.Lease != 0 || lockRecord is not null || !deadlines.IsEmpty)
             {
                 deadlines.Track(key, record, lockRecord, owner == self ? TimeSpan.Zero : DelayAfter(owner), now);
@@ -165,7 +169,7 @@ internal sealed class StoreMonitor
         Volatile.Write(ref _oldVersionBytes, notification.OldVersionBytes);
         Volatile.Write(ref _maxContentBytes, notification.MaxContentBytes);
         _keyLimits = notification.KeyLimits;
-        RaiseLevel(notification.Level);
+        Allow(notification.Level);
         if (notification.IsTrimming == _isTrimming)
         {
             return;
@@ -174,7 +178,8 @@ internal sealed class StoreMonitor
         IActorRef? gateway;
         lock (_gate)
         {
-            (_isTrimming, gateway) = (notification.IsTrimming, notification.IsTrimming ? _gateway : null);
+            _isTrimming = notification.IsTrimming;
+            gateway = notification.IsTrimming ? _gateway : null;
         }
 
         gateway?.Tell(StoreSignal.TrimBegan, ActorRefs.NoSender);
@@ -199,7 +204,14 @@ internal sealed class StoreMonitor
         IActorRef? gateway;
         lock (_gate)
         {
-            (_scheduleNotification, gateway, _isSignalled) = (notification, _isSignalled ? null : _gateway, true);
+            _scheduleNotification = notification;
+            if (_isSignalled)
+            {
+                return;
+            }
+
+            _isSignalled = true;
+            gateway = _gateway;
         }
 
         gateway?.Tell(StoreSignal.Ticked, ActorRefs.NoSender);

@@ -4,14 +4,14 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// Handles the first use of a <see cref="StoreCommand"/>. If a gateway refuses it because not every voter has agreed to
-/// its feature level, the command is queued again. If revisions are not enabled yet, it is parked until the client has
+/// Handles the first use of a <see cref="StoreCommand"/>. A gateway of release 1f541300 refuses it until the voters
+/// agree, so a refused command is queued again. If revisions are not enabled yet, it is parked until the client has
 /// enabled them, and is then queued again. In both cases the first attempt certainly had no effect.
 /// </summary>
 internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, CommandLedger ledger, CommandQueue queue)
 {
     /// <summary>
-    /// A gateway waits briefly for the voters at each attempt, so all attempts together give a voter several seconds.
+    /// Such a gateway waits briefly for the voters at each attempt, so all attempts give a voter several seconds.
     /// </summary>
     private const int MaxAttempts = 8;
 

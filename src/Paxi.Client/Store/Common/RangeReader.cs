@@ -196,7 +196,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         }
     }
 
-    /// <summary>Reads one key. Only a transaction returns a revision, but a get needs no feature level.</summary>
+    /// <summary>Reads one key. Only a transaction returns a revision, but a get also works without revisions.</summary>
     private async Task<StoreEntry?> ReadKeyAsync(
         Scan scan, string key, bool hasRevisions, CancellationToken cancellation)
     {

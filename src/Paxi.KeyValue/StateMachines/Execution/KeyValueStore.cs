@@ -30,21 +30,21 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 public sealed partial class KeyValueStore : IBuiltInStore
 {
-    /// <summary>The size of a key, in bytes of UTF-8, that every protocol accepts at every feature level.</summary>
+    /// <summary>The size of a key, in bytes of UTF-8, that every protocol accepts.</summary>
     public const int MaxKeyBytes = KeyValueLimits.MaxKeyBytes;
 
-    /// <summary>The size of a value, in bytes, that every protocol accepts at every feature level.</summary>
+    /// <summary>The size of a value, in bytes, that every protocol accepts.</summary>
     public const int MaxValueBytes = KeyValueLimits.MaxValueBytes;
 
     /// <summary>
     /// The maximum size of a key, in bytes. A key above <see cref="MaxKeyBytes"/> needs a protocol with a
-    /// total order, and feature level 3.
+    /// total order.
     /// </summary>
     public const int MaxLargeKeyBytes = KeyValueLimits.MaxLargeKeyBytes;
 
     /// <summary>
     /// The maximum size of a value, in bytes. A value above <see cref="MaxValueBytes"/> needs a protocol with a total
-    /// order, and feature level 3.
+    /// order.
     /// </summary>
     public const int MaxLargeValueBytes = KeyValueLimits.MaxLargeValueBytes;
 

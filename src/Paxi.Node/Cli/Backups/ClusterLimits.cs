@@ -24,7 +24,7 @@ internal static class ClusterLimits
     }
 
     /// <summary>
-    /// One replica answers, because a linearizable read could raise the feature level. The caller's first scan may have
+    /// One replica answers, because <c>store.revisions = off</c> allows no other mode. The caller's scan may have
     /// only just enabled revisions, so a replica that reports no history is behind, and is asked again.
     /// </summary>
     public static async Task<RetentionResult?> ReadRetentionAsync(

@@ -27,7 +27,7 @@ internal static class UpgradeSubcommand
             [
                 "Every voter must be running the release of this command, or all the same later patch of it. "
                 + "It names those that do not.",
-                "An upgraded cluster of paxos, raft, wpaxos, m2paxos or kpaxos keeps the earlier formats until you "
+                "An upgraded cluster of paxos, raft or wpaxos keeps the earlier formats until you "
                 + "finish. Afterwards, no replica can be rolled back. Other protocols have nothing to finish.",
                 "Run it on a voter's machine, unless the cluster has users and sets paxi.epochs.changes = on.",
                 "Exit status: 0 every voter runs this release and nothing is left to finish, 1 the upgrade is not "
@@ -65,13 +65,12 @@ internal static class UpgradeSubcommand
         }
 
         var upgraded = $"Every voter runs {status.ExpectedRelease}";
-        var unfinished = status.VotersWithoutWriteLimits;
-        if (unfinished is [] && status.NewestEpoch?.Epoch.Level >= Epoch.HighestLevel)
+        if (status.NewestEpoch?.Epoch.Level >= Epoch.HighestLevel)
         {
             return Done($"{upgraded} at the newest feature level, so there is nothing to finish.");
         }
 
-        var drivers = unfinished is [] ? status.UpgradedVoters : unfinished;
+        var drivers = status.UpgradedVoters;
         if (drivers is [])
         {
             return KnownProtocols.Named(status.Algorithm) is { Promises.HasLevels: true }

@@ -31,8 +31,7 @@ internal static class RetentionSubcommand
             Notes =
             [
                 "Without options, the command shows the values of the replica that it asks.",
-                "A change is replicated, and needs the members permission. For the first change in an upgraded "
-                + "cluster, every voter must be running.",
+                "A change is replicated, and needs the members permission.",
                 StoreSubcommands.Outcomes,
             ],
         };

@@ -93,7 +93,7 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
             Violate($"{call}, but the command is valid");
         }
 
-        // NotBegun reflects what a gateway knows about the voters, not the state of the store.
+        // NotBegun reflects the settings of a gateway, not the state of the store.
         if (reply is { Outcome: not Outcome.Done, Store: null or StoreRefusal { Fault: StoreFault.NotBegun } })
         {
             return;

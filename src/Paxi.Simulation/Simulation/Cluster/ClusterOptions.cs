@@ -32,7 +32,7 @@ public sealed record ClusterOptions
 
     /// <summary>
     /// Whether the replicas start with empty disks and bootstrap the cluster. Otherwise their disks already hold the
-    /// first epoch, and the voters agree on each feature level at its first use, as in an upgraded cluster.
+    /// first epoch, as in an upgraded cluster.
     /// </summary>
     public bool IsNew { get; init; }
 

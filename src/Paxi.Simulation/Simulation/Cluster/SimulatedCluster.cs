@@ -341,7 +341,7 @@ public sealed class SimulatedCluster : IDisposable
         var random = World.Random.Fork("deployment");
         var journals = Replicas.ToDictionary(static id => id, _ => random.NextUInt64() | 1);
 
-        // Without the highest bit, the ID has no BootstrapFeatures, so the voters negotiate them as after an upgrade.
+        // Without the highest bit, the ID has no BootstrapFeatures, like that of an upgraded cluster.
         var cluster = (random.NextUInt64() | 1) & long.MaxValue;
         var configured = ReplicaStart.ConfiguredEpoch(Protocol, Replicas, Settings);
         var level = Protocol.Promises.HasLevels && !_options.StartsAtLevelZero ? SupportedLevel : 0;

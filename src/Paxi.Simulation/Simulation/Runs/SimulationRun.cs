@@ -138,7 +138,6 @@ public sealed class SimulationRun : IDisposable
         RunOptions options, FaultPlan plan, ImmutableArray<int> sizes, SeededRandom random, StepWriter? steps) =>
         new()
         {
-            // Only a new cluster starts at the feature level that retirement needs.
             IsNew = random.Fork("past").Next(BootstrapOneIn) == 0 || RunPlanner.Retires(plan),
             SupportedLevel = options.Level ?? LevelUpgrade.SampleLevel(random.Fork("level")),
             Seed = random.Fork("world").NextUInt64(),

@@ -68,7 +68,9 @@ public sealed class RepairTests
         Put(store, "old");
         using var traffic = new Traffic(store, "2.1");
         store.Advance(2);
-        var before = Count(store, "compared");
+
+        // A restart resets the counters of its replica.
+        var before = Count(store, "compared") - CountAt(store, s_last, "compared");
         store.Cluster.Node(s_last).Restart();
         store.Advance(5);
         var (compared, requests) = (Count(store, "compared"), Count(store, "gap-requests"));
@@ -341,6 +343,9 @@ public sealed class RepairTests
     private static string? ValueAtLast(StoreCluster store) => HistoryCommands.Text(
         store.Cluster.AddClient([s_last]).Execute(new Get("k") { Mode = ReadMode.Any }).Value);
 
-    private static int Count(StoreCluster store, string name) => store.Cluster.Replicas.Sum(replica =>
-        int.Parse(store.Cluster.StatusOf(replica)!.Find(WPaxosRoles.Peers, name)!, CultureInfo.InvariantCulture));
+    private static int Count(StoreCluster store, string name) =>
+        store.Cluster.Replicas.Sum(replica => CountAt(store, replica, name));
+
+    private static int CountAt(StoreCluster store, ReplicaId replica, string name) =>
+        int.Parse(store.Cluster.StatusOf(replica)!.Find(WPaxosRoles.Peers, name)!, CultureInfo.InvariantCulture);
 }

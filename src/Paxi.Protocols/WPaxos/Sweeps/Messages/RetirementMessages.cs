@@ -20,8 +20,8 @@ namespace Paxi.Protocols.WPaxos;
 //     |                    | SweepStamp lists them|  proposals with an earlier stamp
 //
 // A trim changes no value or revision, and moves no key. It takes up to three writes of the key, some minutes apart,
-// without a restart of its owner. A key that nobody writes keeps its records. Retirement needs sweeps and feature level
-// 5, so there is none with a custom state machine or with store.revisions = off.
+// without a restart of its owner. A key that nobody writes keeps its records. Retirement needs sweeps and write
+// limits, so there is none with a custom state machine or with store.revisions = off.
 //
 // No write is executed twice, because of four rules:
 //   1. From the sweep's epoch on, no replica proposes a write at or below a retired number. A late retry would find no
