@@ -50,7 +50,7 @@ internal sealed record RollCall : INoSerializationVerificationNeeded
 }
 
 /// <summary><see cref="MachineActor"/> → gateway: a heartbeat has arrived during a <see cref="RollCall"/>.</summary>
-internal sealed record RollCallAnswered : INoSerializationVerificationNeeded
+internal sealed record RollCallAnswered : INoSerializationVerificationNeeded, IAdmissionMessage
 {
     public static readonly RollCallAnswered Instance = new();
 }

@@ -21,37 +21,35 @@ internal abstract class AdmissionFilter(
     {
         Pass,
 
-        /// <summary>Passes the command to the callback <see cref="AdmissionFilter.Scan"/>.</summary>
-        Scan,
+        /// <summary>Passes the command to <see cref="AdmissionFilter.AnswerHere"/>.</summary>
+        AnswerHere,
         Refuse,
     }
 
     /// <summary>The entries that it adds to the gateway's status.</summary>
     public virtual IEnumerable<KeyValuePair<string, string>> Status => [];
 
-    /// <summary>
-    /// Receives a command that the gateway answers itself: its block, its sequence number and its body.
-    /// </summary>
-    public Action<IncomingBatch, long, ReadOnlyMemory<byte>>? Scan { get; init; }
-
     protected ITimeProvider Time => time;
 
     /// <summary>Filters a well-formed block from a client.</summary>
-    public abstract void Take(IncomingBatch batch);
+    public abstract void Admit(IncomingBatch batch);
 
-    public abstract void Take(IAdmissionMessage message);
-
-    /// <summary>Answers a well-formed block if it is for the other kind of state machine.</summary>
-    /// <returns>False if the block must take the usual path.</returns>
-    public virtual bool TryAnswerForeign(IncomingBatch batch, MachineKind machine) => false;
-
-    /// <summary>Handles a reply to a command that the gateway proposed itself.</summary>
-    public virtual void Take(IClientReply reply)
+    public virtual void Receive(IAdmissionMessage message)
     {
     }
 
-    /// <summary>Inspects blocks that another gateway has admitted.</summary>
-    public virtual void Meet(Batch batch)
+    /// <summary>Answers a well-formed block if it is for the other kind of state machine.</summary>
+    /// <returns>False if the block must take the usual path.</returns>
+    public virtual bool TryAnswerForOtherMachine(IncomingBatch batch, MachineKind machine) => false;
+
+    /// <summary>Handles a reply to a command that the gateway proposed itself.</summary>
+    public virtual void OnOwnReply(IClientReply reply)
+    {
+    }
+
+    /// <summary>Checks that the state machine can execute the blocks that another gateway has admitted.</summary>
+    /// <exception cref="OutdatedMachineException">A command needs a newer version than this replica has.</exception>
+    public virtual void ThrowIfOutdated(Batch batch)
     {
     }
 
@@ -59,7 +57,7 @@ internal abstract class AdmissionFilter(
     {
     }
 
-    public virtual void Follow(ReplicaId? leader)
+    public virtual void OnLeaderChanged(ReplicaId? leader)
     {
     }
 
@@ -69,6 +67,11 @@ internal abstract class AdmissionFilter(
     }
 
     protected void Pass(IncomingBatch batch) => pass(batch);
+
+    /// <summary>Receives a command that the gateway answers itself, without the protocol.</summary>
+    protected virtual void AnswerHere(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command)
+    {
+    }
 
     /// <summary>Routes each command of a block. The commands that pass stay together in one block.</summary>
     /// <param name="classify">Called for each body, in order.</param>
@@ -88,9 +91,9 @@ internal abstract class AdmissionFilter(
                 (refusals ??= new ResultBlocks(1)).Begin(reader.Session);
                 refusals.Add(reader.Sequence, status, bytes.Span);
             }
-            else if (route == Route.Scan)
+            else if (route == Route.AnswerHere)
             {
-                Scan!(batch, reader.Sequence, bytes);
+                AnswerHere(batch, reader.Sequence, bytes);
             }
             else
             {

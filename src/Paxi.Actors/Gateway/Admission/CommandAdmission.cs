@@ -18,9 +18,9 @@ namespace Paxi.Actors.Gateway;
 /// </summary>
 /// <param name="actor">The gateway's actor context.</param>
 internal sealed class CommandAdmission(
-    ReplicaContext context, MachineMonitor monitor, IWithTimers gateway, IActorContext actor,
-    Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
-    : AdmissionFilter(pass, answer, actor.System.Clock())
+    ReplicaContext context, IProtocol protocol, MachineMonitor monitor, RequestRouter router, IWithTimers gateway,
+    IActorContext actor)
+    : AdmissionFilter(router.Route, router.RefuseCommands, actor.System.Clock())
 {
     /// <summary>Shorter than a client's retry interval, because a retry would make a refusal uncertain.</summary>
     private static readonly TimeSpan HoldTimeout = TimeSpan.FromMilliseconds(300);
@@ -29,13 +29,14 @@ internal sealed class CommandAdmission(
     private static readonly TimeSpan StartupGrace = TimeSpan.FromSeconds(3);
 
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
+    private readonly HealthProbes _probes = new(context, protocol, monitor, router);
 
     /// <summary>The blocks that wait for the peers to report their versions. Each has its own timer.</summary>
     private readonly BoundedQueue<IncomingBatch> _waiting = new(maxBytes: 16 << 20, maxAge: HoldTimeout);
 
     private bool AwaitsVersions => monitor.Age < StartupGrace && _peers.Any(peer => monitor.VersionOf(peer) is null);
 
-    public override void Take(IncomingBatch batch)
+    public override void Admit(IncomingBatch batch)
     {
         var reader = new BatchReader(batch);
         reader.NextBlock();
@@ -51,7 +52,7 @@ internal sealed class CommandAdmission(
         AdmitCustom(batch);
     }
 
-    public override bool TryAnswerForeign(IncomingBatch batch, MachineKind machine)
+    public override bool TryAnswerForOtherMachine(IncomingBatch batch, MachineKind machine)
     {
         if (machine != MachineKind.Store)
         {
@@ -62,20 +63,23 @@ internal sealed class CommandAdmission(
         return true;
     }
 
-    public override void Take(IAdmissionMessage message)
+    public override void Receive(IAdmissionMessage message)
     {
-        if (message is LevelAgreementNote note)
+        switch (message)
         {
-            note.Answer(context, LevelAgreement.Withheld);
-        }
-        else if (message is HoldExpired && _waiting.Count > 0)
-        {
-            Sort(_waiting.Take());
+            case RollCallAnswered:
+                _probes.AnswerReady();
+                break;
+            case HoldExpired when _waiting.Count > 0:
+                Sort(_waiting.Take());
+                break;
+            case LevelAgreementNote note:
+                note.Answer(context, LevelAgreement.Withheld);
+                break;
         }
     }
 
-    /// <exception cref="OutdatedMachineException">A command needs a newer version than this replica has.</exception>
-    public override void Meet(Batch batch)
+    public override void ThrowIfOutdated(Batch batch)
     {
         for (var reader = new BatchReader(batch); reader.NextBlock();)
         {
@@ -85,6 +89,9 @@ internal sealed class CommandAdmission(
             }
         }
     }
+
+    protected override void AnswerHere(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command) =>
+        _probes.Start(batch, sequence);
 
     /// <summary>
     /// For blocks that state no <see cref="MachineKind"/>. In those, a basic command such as a set cannot be
@@ -98,7 +105,7 @@ internal sealed class CommandAdmission(
 
     private static Verdict RouteStoreCommand(ReadOnlyMemory<byte> body) =>
         ClientProbes.IsHealth(body.Span)
-            ? new(Route.Scan, body)
+            ? new(Route.AnswerHere, body)
             : new(Route.Refuse, StoreRequest.NoStore.ToArray(), CommandStatus.Invalid);
 
     /// <summary>
@@ -126,7 +133,7 @@ internal sealed class CommandAdmission(
     {
         if (batch.Hops > 0)
         {
-            Meet(batch);
+            ThrowIfOutdated(batch);
         }
 
         if (PassesUnchanged(batch))

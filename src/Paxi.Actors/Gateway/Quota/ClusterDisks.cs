@@ -9,7 +9,7 @@ namespace Paxi.Actors.Gateway;
 /// Says how many more bytes of writes the sender's disk can take. A replica sends it only while that is little, and
 /// a leader also while another voter has little.
 /// </summary>
-internal sealed record DiskNote(ReplicaId From, long RoomBytes) : IWireMessage, IAdmissionMessage
+internal sealed record DiskNote(ReplicaId From, long RoomBytes) : IWireMessage, IQuotaMessage
 {
     /// <summary>From a leader, the voter with the fullest disk that its quorums need, and that disk's room.</summary>
     public (ReplicaId Replica, long RoomBytes)? Limit { get; init; }

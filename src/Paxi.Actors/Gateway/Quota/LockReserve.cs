@@ -34,7 +34,7 @@ internal static class LockReserve
 /// Accompanies a <see cref="QuotaNote"/> while the sender stores many locks, because the receiver may not store them
 /// itself.
 /// </summary>
-internal sealed record LockUsageNote(ReplicaId From, long Bytes) : IWireMessage, IAdmissionMessage
+internal sealed record LockUsageNote(ReplicaId From, long Bytes) : IWireMessage, IQuotaMessage
 {
     public static void Register(WireRegistry registry) => registry.Register<LockUsageNote>(
         RangeWire.FreeTag(registry), KernelRoles.Gateway,

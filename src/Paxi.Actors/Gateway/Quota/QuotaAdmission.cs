@@ -30,6 +30,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly ReplicaContext _context;
+    private readonly AdmissionFilter _next;
     private readonly IWithTimers _gateway;
     private readonly ILoggingAdapter _log;
     private readonly WritesInFlight _inFlight;
@@ -43,22 +44,29 @@ internal sealed class QuotaAdmission : AdmissionFilter
     /// </summary>
     private readonly bool _refusesOnlyContinued;
     private readonly bool _hasTotalOrder;
+    private readonly bool _hasLeader;
     private TimeSpan _nextWarning;
     private bool _isRefusing;
     private (int Cost, TimeSpan At)? _lastRefused;
 
+    /// <param name="context">It must have a <see cref="ReplicaContext.DefaultQuota"/>.</param>
+    /// <param name="next">Receives the admitted commands.</param>
     /// <param name="actor">The gateway's actor context.</param>
     public QuotaAdmission(
-        ReplicaContext context, IProtocol protocol, long defaultBytes, IWithTimers gateway, IActorContext actor,
-        Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
-        : base(pass, answer, actor.System.Clock())
+        ReplicaContext context, IProtocol protocol, AdmissionFilter next, RequestRouter router, IWithTimers gateway,
+        IActorContext actor)
+        : base(next.Admit, router.RefuseCommands, actor.System.Clock())
     {
-        (_context, _gateway, _log) = (context, gateway, actor.GetLogger());
+        _context = context;
+        _next = next;
+        _gateway = gateway;
+        _log = actor.GetLogger();
+        _hasLeader = !protocol.ProposesAnywhere;
         _inFlight = new WritesInFlight(Time);
         _locksInFlight = new WritesInFlight(Time);
         _refusesOnlyContinued = protocol.Promises is { Order: CommandOrder.None, TakesCopies: true };
         _hasTotalOrder = protocol.Promises.OneLog;
-        Cluster = new ClusterQuota(context, protocol.Promises, actor.Self, defaultBytes);
+        Cluster = new ClusterQuota(context, protocol.Promises, actor.Self, context.DefaultQuota!.Value);
     }
 
     public ClusterQuota Cluster { get; }
@@ -68,27 +76,34 @@ internal sealed class QuotaAdmission : AdmissionFilter
     public override void Start() =>
         _gateway.Timers.StartPeriodicTimer(QuotaDue.Instance, QuotaDue.Instance, TimeSpan.Zero, ClusterQuota.Interval);
 
-    public override void Take(IAdmissionMessage message)
+    /// <summary>Handles an <see cref="IQuotaMessage"/>, or the journal's confirmation of a changed quota.</summary>
+    public void Receive(object message)
     {
-        if (message is QuotaNote note)
+        switch (message)
         {
-            Cluster.OnNote(note);
+            case QuotaDue:
+                Cluster.Tick();
+                break;
+            case QuotaNote note:
+                Cluster.OnNote(note);
+                break;
+            case LockUsageNote locks:
+                Cluster.OnNote(locks);
+                break;
+            case DiskNote disk:
+                Cluster.Disks.Update(disk);
+                break;
+            case Persisted { Token: ChangeQuota change }:
+                Cluster.OnPersisted(change);
+                return;
         }
-        else if (message is LockUsageNote locks)
-        {
-            Cluster.OnNote(locks);
-        }
-        else if (message is DiskNote disk)
-        {
-            Cluster.Disks.Update(disk);
-        }
-        else
-        {
-            Cluster.Tick();
-        }
+
+        _next.FollowQuota(Cluster.QuotaBytes);
     }
 
-    public override void Take(IncomingBatch batch)
+    public override void OnLeaderChanged(ReplicaId? leader) => Cluster.Disks.Follow(_hasLeader ? leader : null);
+
+    public override void Admit(IncomingBatch batch)
     {
         if (batch.Hops > 0 && batch.Origin.Client is null)
         {
@@ -113,7 +128,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
     }
 
     /// <summary>Stops counting the writes that a reply answers as in flight.</summary>
-    public override void Take(IClientReply reply)
+    public void Release(IClientReply reply)
     {
         if (!_isRefusing)
         {

@@ -5,11 +5,14 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Gateway;
 
+/// <summary>A message that the gateway passes to its <see cref="QuotaAdmission"/>.</summary>
+internal interface IQuotaMessage;
+
 /// <summary>
 /// Tells other gateways how full the sender is, and the newest change of the quota that it knows. A replica sends none
 /// until it or a peer is half full or an operator has set a quota.
 /// </summary>
-internal sealed record QuotaNote(ReplicaFill Fill, ChangeQuota Change) : IWireMessage, IAdmissionMessage
+internal sealed record QuotaNote(ReplicaFill Fill, ChangeQuota Change) : IWireMessage, IQuotaMessage
 {
     /// <summary>Called after the protocol's messages are registered, which may have any tag from 32.</summary>
     public static void Register(WireRegistry registry)
@@ -48,7 +51,7 @@ internal readonly record struct ReplicaFill(ReplicaId Replica, long UsedBytes, l
 }
 
 /// <summary>The timer of <see cref="ClusterQuota"/>.</summary>
-internal sealed record QuotaDue : IAdmissionMessage, INoSerializationVerificationNeeded
+internal sealed record QuotaDue : IQuotaMessage, INoSerializationVerificationNeeded
 {
     public static readonly QuotaDue Instance = new();
 }

@@ -8,11 +8,14 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Gateway;
 
 /// <summary>
-/// Forwards blocks to the gateways of other replicas, at most <see cref="GatewayActor.MaxHops"/> times each.
+/// Forwards blocks to the gateways of other replicas, at most <see cref="MaxHops"/> times each.
 /// </summary>
 /// <param name="time">The gateway's clock.</param>
 internal sealed class Forwarder(ReplicaContext context, ServedCommands served, ReplyRouter replies, ITimeProvider time)
 {
+    /// <summary>How many times a block may be forwarded between gateways.</summary>
+    public const byte MaxHops = 3;
+
     private static readonly TimeSpan VoterTimeout = TimeSpan.FromSeconds(1.5);
 
     private int _nextVoter;
@@ -25,7 +28,7 @@ internal sealed class Forwarder(ReplicaContext context, ServedCommands served, R
     /// <returns>False if it has reached the hop limit.</returns>
     public bool TrySend(IncomingBatch batch, ReplicaId to)
     {
-        if (batch.Hops >= GatewayActor.MaxHops)
+        if (batch.Hops >= MaxHops)
         {
             return false;
         }
@@ -45,7 +48,7 @@ internal sealed class Forwarder(ReplicaContext context, ServedCommands served, R
     /// <returns>False if they have reached the hop limit.</returns>
     public bool TrySend(PassOn passed)
     {
-        if (passed.Hops >= GatewayActor.MaxHops)
+        if (passed.Hops >= MaxHops)
         {
             return false;
         }

@@ -5,16 +5,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Gateway;
 
-// Messages between gateways. A client may contact any replica, which forwards the block to the leader and returns the
-// reply.
-//
-//   Client      Gateway (asked)     Gateway (leader)    Leader … Learner
-//     | requests -> |                     |                   |
-//     |             | Forward ----------> |                   |
-//     |             |                     | Propose --------> |
-//     |             |                     | <------- Executed |
-//     |             | <--- ForwardReplies |                   |
-//     | <-- replies |                     |                   |
+// The messages between gateways. GatewayActor.cs shows how a request and its reply are forwarded.
 
 /// <summary>A client's block on its way to the leader.</summary>
 /// <param name="From">
@@ -62,12 +53,12 @@ internal sealed record ForwardReplies(ClientReplies Replies) : IWireMessage
 }
 
 /// <summary>A refusal on its way back to the gateway that the client asked.</summary>
-internal sealed record ForwardRefusal(ClientRefusal Refusal) : IWireMessage;
+internal sealed record ForwardRefusal(ClientRefusal Refusal) : IWireMessage, IRequestRouterMessage;
 
 /// <summary>
 /// Tells the gateway that the client contacted that the gateway with its request stopped at the end of an epoch.
 /// </summary>
-internal sealed record ForwardInterrupted(ClientInterrupted Interrupted) : IWireMessage;
+internal sealed record ForwardInterrupted(ClientInterrupted Interrupted) : IWireMessage, IRequestRouterMessage;
 
 /// <summary>The wire messages between gateways; every protocol has them.</summary>
 internal static class GatewayWire

@@ -41,6 +41,29 @@ internal sealed class ReplyRouter(
 
     public WaitingSessions Waiting { get; } = new(context.Quorums);
 
+    /// <summary>Handles news about commands that wait for their replies.</summary>
+    public void Receive(object message)
+    {
+        switch (message)
+        {
+            case CommandTraces traces:
+                served.Expect(traces);
+                break;
+            case QuorumMissing missing:
+                Report(missing);
+                break;
+            case CommandsDropped dropped:
+                ReportDropped(dropped.Batch);
+                break;
+            case ProposerLost lost:
+                ReportLost(lost.Peer);
+                break;
+            case LinkSaturated:
+                ReportProgress();
+                break;
+        }
+    }
+
     /// <summary>Sends the session's future replies to this origin.</summary>
     public void Expect(ulong session, Origin origin)
     {
@@ -138,47 +161,6 @@ internal sealed class ReplyRouter(
         }
     }
 
-    /// <summary>Notifies the sessions whose large commands wait for a saturated link.</summary>
-    public void ReportProgress()
-    {
-        foreach (var notice in Large.TakeNotices())
-        {
-            if (_origins.Find(notice.Session) is { } origin)
-            {
-                Send(origin, notice);
-            }
-        }
-    }
-
-    /// <summary>Sends a <see cref="QuorumNotice"/>, unless the client has moved to another replica.</summary>
-    public void Report(QuorumMissing missing)
-    {
-        var (session, sequences) = (0UL, new List<long>());
-        for (var reader = new BatchReader(missing.Batch); reader.NextBlock();)
-        {
-            session = reader.Session;
-            while (reader.NextCommand())
-            {
-                sequences.Add(reader.Sequence);
-            }
-        }
-
-        if (_origins.Find(session) is not { Client: { } client } || ReferenceEquals(client, _gateway))
-        {
-            return;
-        }
-
-        if (missing.IsRefused)
-        {
-            served.Refuse(missing.Batch, RefusalReason.NoLeader);
-            Waiting.Remove(session, sequences.Count);
-            Release(session, sequences);
-        }
-
-        var notice = new QuorumNotice(session, missing.IsRefused, missing.Reason, sequences);
-        transport.Reply(client, notice.ToReplies(context.Self));
-    }
-
     /// <summary>Notifies every session that its outstanding requests may be lost.</summary>
     public void Interrupt()
     {
@@ -211,6 +193,47 @@ internal sealed class ReplyRouter(
 
             Report(notice, mayForward: true);
         }
+    }
+
+    /// <summary>Notifies the sessions whose large commands wait for a saturated link.</summary>
+    private void ReportProgress()
+    {
+        foreach (var notice in Large.TakeNotices())
+        {
+            if (_origins.Find(notice.Session) is { } origin)
+            {
+                Send(origin, notice);
+            }
+        }
+    }
+
+    /// <summary>Sends a <see cref="QuorumNotice"/>, unless the client has moved to another replica.</summary>
+    private void Report(QuorumMissing missing)
+    {
+        var (session, sequences) = (0UL, new List<long>());
+        for (var reader = new BatchReader(missing.Batch); reader.NextBlock();)
+        {
+            session = reader.Session;
+            while (reader.NextCommand())
+            {
+                sequences.Add(reader.Sequence);
+            }
+        }
+
+        if (_origins.Find(session) is not { Client: { } client } || ReferenceEquals(client, _gateway))
+        {
+            return;
+        }
+
+        if (missing.IsRefused)
+        {
+            served.Refuse(missing.Batch, RefusalReason.NoLeader);
+            Waiting.Remove(session, sequences.Count);
+            Release(session, sequences);
+        }
+
+        var notice = new QuorumNotice(session, missing.IsRefused, missing.Reason, sequences);
+        transport.Reply(client, notice.ToReplies(context.Self));
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
@@ -48,12 +49,28 @@ internal sealed class RequestRouter
     /// <summary>The last report that named a leader.</summary>
     private (ReplicaId Leader, Ballot Ballot)? _lastLeader;
 
+    /// <summary>Set before an orderly stop of the replica, and never cleared.</summary>
+    private bool _isRedirecting;
+
+    /// <summary>A block that was held counts again when it is released.</summary>
+    private long _routedCommands;
+
+    /// <summary>Commands from other replicas that were discarded without an answer.</summary>
+    private long _droppedCommands;
+
+    /// <summary>The number of answers that refused a block or some of its commands.</summary>
+    private long _refusals;
+
     /// <param name="actor">The gateway's actor context.</param>
     public RequestRouter(
         ReplicaContext context, IProtocol protocol, ReplyRouter replies, ServedCommands served, IWithTimers gateway,
         IActorContext actor)
     {
-        (_context, _protocol, _replies, _served, _gateway) = (context, protocol, replies, served, actor.Self);
+        _context = context;
+        _protocol = protocol;
+        _replies = replies;
+        _served = served;
+        _gateway = actor.Self;
         _isVoter = context.Quorums.IndexOf(context.Self) >= 0;
         _forwarder = new Forwarder(context, served, replies, actor.System.Clock());
         _held = new HeldRequests<IncomingBatch>(gateway, actor.System.Clock());
@@ -67,21 +84,20 @@ internal sealed class RequestRouter
 
     public Ballot Ballot => _known.Ballot;
 
-    /// <summary>A block that was held counts again when it is released.</summary>
-    public long RoutedCommands { get; private set; }
-
-    public long ForwardedCommands => _forwarder.Commands;
-
-    /// <summary>Commands from other replicas that were discarded without an answer.</summary>
-    public long DroppedCommands { get; private set; }
-
-    public int HeldCommands => _held.Commands;
-
-    /// <summary>The number of answers that refused a block or some of its commands.</summary>
-    public long Refusals { get; private set; }
+    /// <summary>The entries that it adds to the gateway's status.</summary>
+    public IEnumerable<KeyValuePair<string, string>> Status =>
+    [
+        new(StatusKeys.Leader, Leader?.ToString() ?? StatusValues.None),
+        new(StatusKeys.Ballot, Ballot.ToString()),
+        new(StatusKeys.Taken, _routedCommands.ToString(CultureInfo.InvariantCulture)),
+        new("forwarded", _forwarder.Commands.ToString(CultureInfo.InvariantCulture)),
+        new(StatusKeys.Refused, _refusals.ToString(CultureInfo.InvariantCulture)),
+        new("dropped", _droppedCommands.ToString(CultureInfo.InvariantCulture)),
+        new("held", _held.Commands.ToString(CultureInfo.InvariantCulture)),
+    ];
 
     /// <summary>Whether another replica can serve this one's clients while it stops.</summary>
-    public bool CanRedirect
+    private bool CanRedirect
     {
         get
         {
@@ -113,7 +129,7 @@ internal sealed class RequestRouter
             return;
         }
 
-        RoutedCommands += batch.Count;
+        _routedCommands += batch.Count;
         if (batch.Mode == ReadMode.Any || (batch.Mode == ReadMode.Quorum && _isVoter))
         {
             ServeLocally(batch);
@@ -137,10 +153,40 @@ internal sealed class RequestRouter
         }
     }
 
+    public void Receive(IRequestRouterMessage message)
+    {
+        switch (message)
+        {
+            case PassOn passed:
+                OnPassOn(passed);
+                break;
+            case ProposalRefused refused:
+                OnRefusedByRole(refused.Batch, refused.Reason, refused.Leader);
+                break;
+            case ReadsRefused refused:
+                OnRefusedByRole(refused.Batch, refused.Reason, refused.Leader);
+                break;
+            case ForwardRefusal forwarded:
+                OnForwardedReply(forwarded.Refusal);
+                break;
+            case ForwardInterrupted forwarded:
+                OnForwardedReply(forwarded.Interrupted);
+                break;
+            case HeldDue:
+                RefuseExpired();
+                break;
+        }
+    }
+
+    /// <summary>Whether the protocol takes blocks that a peer passes on, and these are well-formed.</summary>
+    public bool CanPropose(ForwardBatch forward) =>
+        _protocol.ProposesAnywhere && forward.Hops <= Forwarder.MaxHops
+        && BatchReader.TryValidateBlocks(forward.Batch, out _);
+
     /// <summary>Proposes well-formed blocks that another replica has admitted and passed on.</summary>
     public void ProposeForPeer(ForwardBatch forward)
     {
-        RoutedCommands += forward.Batch.Count;
+        _routedCommands += forward.Batch.Count;
         for (var reader = new BatchReader(forward.Batch); forward.From != _context.Self && reader.NextBlock();)
         {
             _replies.Expect(reader.Session, Origin.Of(forward.From));
@@ -154,26 +200,12 @@ internal sealed class RequestRouter
         }
     }
 
-    /// <summary>Forwards blocks that the local proposer wants another replica to propose.</summary>
-    public void PassOn(PassOn passed)
-    {
-        // Two replicas may each believe that the other is the proposer. The clients then retry.
-        if (!_forwarder.TrySend(passed))
-        {
-            Drop(passed.Batch);
-            _replies.ReportDropped(passed.Batch);
-        }
-        else if (passed.Asked == _context.Self)
-        {
-            _replies.Waiting.OnPassedOn(passed.Batch, passed.To);
-        }
-    }
-
-    public void Drop(Batch batch) => DroppedCommands += batch.Count;
+    public void Drop(Batch batch) => _droppedCommands += batch.Count;
 
     /// <summary>Records the leader. The caller then calls <see cref="ReleaseHeld"/>.</summary>
     public void SetLeader(ReplicaId? leader, Ballot ballot)
     {
+        _context.ReportTerm(ballot.Counter);
         _known = (leader, ballot);
         _context.Position.ReportLeader(leader);
         _replies.Large.Clear();
@@ -207,8 +239,85 @@ internal sealed class RequestRouter
         }
     }
 
+    /// <summary>Delivers another gateway's reply to a block that was forwarded to it.</summary>
+    public void OnForwardedReply(IClientReply reply)
+    {
+        _forwarder.OnAnswer();
+
+        // If every replica serves requests, the client should stay with this nearby one, whichever replica answered.
+        _replies.DeliverLocally(
+            reply is ClientReplies replies && KeepsClients ? replies with { Leader = _context.Self } : reply);
+    }
+
+    /// <summary>Makes <see cref="TryRedirect"/> send clients to other replicas from now on.</summary>
+    public void StartRedirecting() => _isRedirecting = true;
+
+    /// <summary>Refuses a request if the replica is about to stop, so that its client tries another replica.</summary>
+    /// <returns>False if this replica must serve the request.</returns>
+    public bool TryRedirect(ClientRequests requests, IActorRef client)
+    {
+        if (!_isRedirecting || !CanRedirect)
+        {
+            return false;
+        }
+
+        // A client in this process stops with the replica.
+        if (client.Path.Address == _gateway.Path.Address)
+        {
+            return false;
+        }
+
+        var next = KeepsClients ? null : Leader;
+        var refusal = new ClientRefusal(requests.Session, requests.Request, RefusalReason.NoLeader, next);
+        _replies.Send(Origin.Of(client), refusal);
+        return true;
+    }
+
+    /// <summary>Refuses a whole block.</summary>
+    public void Refuse(IncomingBatch batch, RefusalReason reason, ReplicaId? leader)
+    {
+        _refusals++;
+        if (reason != RefusalReason.Unsupported)
+        {
+            // Unsupported blocks may be malformed.
+            _served.Refuse(batch, reason);
+        }
+
+        _replies.Send(batch.Origin, new ClientRefusal(batch.Session, batch.Request, reason, leader));
+    }
+
+    /// <summary>Answers those commands of a block that an admission filter has refused.</summary>
+    public void RefuseCommands(IncomingBatch batch, ResultBlock refusals)
+    {
+        _refusals++;
+        AnswerCommands(batch, refusals);
+    }
+
+    /// <summary>Sends results that the gateway has produced itself.</summary>
+    public void AnswerCommands(IncomingBatch batch, ResultBlock results)
+    {
+        var next = KeepsClients ? _context.Self : Leader ?? _context.Self;
+        _replies.Send(
+            batch.Origin, new ClientReplies(batch.Session, next, 0, Ballot, 0, results.Count, results.Results));
+    }
+
+    /// <summary>Forwards blocks that the local proposer wants another replica to propose.</summary>
+    private void OnPassOn(PassOn passed)
+    {
+        // Two replicas may each believe that the other is the proposer. The clients then retry.
+        if (!_forwarder.TrySend(passed))
+        {
+            Drop(passed.Batch);
+            _replies.ReportDropped(passed.Batch);
+        }
+        else if (passed.Asked == _context.Self)
+        {
+            _replies.Waiting.OnPassedOn(passed.Batch, passed.To);
+        }
+    }
+
     /// <summary>Refuses the held blocks that have waited too long.</summary>
-    public void RefuseExpired()
+    private void RefuseExpired()
     {
         foreach (var batch in _held.TakeExpired())
         {
@@ -218,7 +327,7 @@ internal sealed class RequestRouter
 
     /// <summary>Handles a block that the local proposer or reader has returned.</summary>
     /// <param name="leader">The leader that this role knows.</param>
-    public void OnRefusedByRole(Batch batch, RefusalReason reason, ReplicaId? leader)
+    private void OnRefusedByRole(Batch batch, RefusalReason reason, ReplicaId? leader)
     {
         if (batch is not IncomingBatch incoming)
         {
@@ -248,49 +357,6 @@ internal sealed class RequestRouter
         {
             Hold(incoming);
         }
-    }
-
-    /// <summary>Delivers another gateway's reply to a block that was forwarded to it.</summary>
-    public void OnForwardedReply(IClientReply reply)
-    {
-        _forwarder.OnAnswer();
-
-        // If every replica serves requests, the client should stay with this nearby one, whichever replica answered.
-        _replies.DeliverLocally(
-            reply is ClientReplies replies && KeepsClients ? replies with { Leader = _context.Self } : reply);
-    }
-
-    /// <summary>Refuses a request in a way that makes clients try another replica.</summary>
-    public void Redirect(ClientRequests requests, IActorRef client) => _replies.Send(
-        Origin.Of(client),
-        new ClientRefusal(requests.Session, requests.Request, RefusalReason.NoLeader, KeepsClients ? null : Leader));
-
-    /// <summary>Refuses a whole block.</summary>
-    public void Refuse(IncomingBatch batch, RefusalReason reason, ReplicaId? leader)
-    {
-        Refusals++;
-        if (reason != RefusalReason.Unsupported)
-        {
-            // Unsupported blocks may be malformed.
-            _served.Refuse(batch, reason);
-        }
-
-        _replies.Send(batch.Origin, new ClientRefusal(batch.Session, batch.Request, reason, leader));
-    }
-
-    /// <summary>Answers those commands of a block that an admission filter has refused.</summary>
-    public void RefuseCommands(IncomingBatch batch, ResultBlock refusals)
-    {
-        Refusals++;
-        AnswerCommands(batch, refusals);
-    }
-
-    /// <summary>Sends results that the gateway has produced itself.</summary>
-    public void AnswerCommands(IncomingBatch batch, ResultBlock results)
-    {
-        var next = KeepsClients ? _context.Self : Leader ?? _context.Self;
-        _replies.Send(
-            batch.Origin, new ClientReplies(batch.Session, next, 0, Ballot, 0, results.Count, results.Results));
     }
 
     private void ServeLocally(IncomingBatch batch)

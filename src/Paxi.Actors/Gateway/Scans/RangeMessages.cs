@@ -21,14 +21,17 @@ namespace Paxi.Actors.Gateway;
 //   key's at some instant since the question, so it is a linearizable read. No owner takes part, and no key moves.
 // - The client reads every other key by itself.
 
+/// <summary>A message that the gateway passes to its <see cref="RangeScans"/>.</summary>
+internal interface IScanMessage;
+
 /// <param name="Id">Identifies the page. The asking replica never reuses it, even after a restart.</param>
-internal sealed record RangeQuestion(ReplicaId From, ulong Id, ScanKeys Scan) : IWireMessage;
+internal sealed record RangeQuestion(ReplicaId From, ulong Id, ScanKeys Scan) : IWireMessage, IScanMessage;
 
 /// <param name="Epoch">Only answers of the same epoch count together.</param>
 /// <param name="Claims">In the scan's order, then by log. Only logs that the asker is not in have states.</param>
 /// <param name="Next">The first key that the answer does not cover; null if it reaches the end of the range.</param>
 internal sealed record RangeAnswer(
-    ReplicaId From, ulong Id, long Epoch, IReadOnlyList<KeyClaim> Claims, ObjectKey? Next) : IWireMessage
+    ReplicaId From, ulong Id, long Epoch, IReadOnlyList<KeyClaim> Claims, ObjectKey? Next) : IWireMessage, IScanMessage
 {
     public int SizeHint => 32 + Claims.Sum(static claim => 24 + claim.Key.Length + (claim.State?.Length ?? 0));
 }

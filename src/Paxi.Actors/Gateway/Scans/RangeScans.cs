@@ -80,7 +80,27 @@ internal sealed class RangeScans(
         }
     }
 
-    public void OnQuestion(RangeQuestion question)
+    /// <summary>Handles an <see cref="IScanMessage"/>, or a query that the local roles have returned.</summary>
+    public void Receive(object message)
+    {
+        switch (message)
+        {
+            case RangeQuestion question:
+                OnQuestion(question);
+                break;
+            case RangeAnswer answer:
+                OnAnswer(answer);
+                break;
+            case KeysQuery query:
+                OnKeysListed(query);
+                break;
+            case Due:
+                OnTimer();
+                break;
+        }
+    }
+
+    private void OnQuestion(RangeQuestion question)
     {
         if (_waitingQuestions.Count < MaxWaitingQuestions && _unanswered.Add((question.From, question.Id)))
         {
@@ -90,7 +110,7 @@ internal sealed class RangeScans(
     }
 
     /// <summary>Handles a query to which the local roles have added their keys.</summary>
-    public void OnKeysListed(KeysQuery query)
+    private void OnKeysListed(KeysQuery query)
     {
         if (_questions.Remove(query, out var question))
         {
@@ -108,7 +128,7 @@ internal sealed class RangeScans(
         }
     }
 
-    public void OnAnswer(RangeAnswer answer)
+    private void OnAnswer(RangeAnswer answer)
     {
         if (_running.Find(page => page.Id == answer.Id) is { } page && answer.Epoch == context.Epoch.Number
             && !page.HasAnswerOf(answer.From))
@@ -119,7 +139,7 @@ internal sealed class RangeScans(
     }
 
     /// <summary>Repeats unanswered queries, and refuses the scans that have timed out.</summary>
-    public void OnTimer()
+    private void OnTimer()
     {
         var now = _clock.MonotonicClock;
         foreach (var page in _running.Concat(_waiting).Where(page => page.Deadline <= now).ToArray())
@@ -300,7 +320,7 @@ internal sealed class RangeScans(
     }
 
     /// <summary>The timer message for <see cref="OnTimer"/>.</summary>
-    public sealed record Due : INoSerializationVerificationNeeded
+    private sealed record Due : IScanMessage, INoSerializationVerificationNeeded
     {
         public static readonly Due Instance = new();
     }

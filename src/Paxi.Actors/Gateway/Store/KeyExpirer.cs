@@ -19,11 +19,11 @@ namespace Paxi.Actors.Gateway;
 /// second while answers are missing. After a restart no key has an owner, so this also limits the rate at which
 /// expiries start phase 1.
 /// </summary>
-/// <param name="gateway">Acts as the client. Replies to it are passed to <see cref="Take"/>.</param>
+/// <param name="actor">The gateway, which acts as the client. Replies are passed to <see cref="Take"/>.</param>
 /// <param name="admit">Gives an encoded command the form in which it enters the log.</param>
 /// <param name="pass">Takes a block on its way to the log.</param>
 internal sealed class KeyExpirer(
-    ReplicaContext context, KeyDeadlines deadlines, ExpiryQueue queue, IActorRef gateway, ITimeProvider clock,
+    ReplicaContext context, KeyDeadlines deadlines, ExpiryQueue queue, IActorContext actor,
     Func<ReadOnlyMemory<byte>, byte[]> admit, Action<IncomingBatch> pass)
 {
     /// <summary>How often the gateway calls <see cref="Propose"/> while any key can expire.</summary>
@@ -34,6 +34,8 @@ internal sealed class KeyExpirer(
     /// <summary>After this time, the next block is sent and unanswered keys become due again.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
+    private readonly IActorRef _gateway = actor.Self;
+    private readonly ITimeProvider _clock = actor.System.Clock();
     private readonly int _blockSize = Math.Min(MaxKeysPerBlock, context.Settings.GetInt("sessions.max-outstanding"));
     private readonly Random _random = context.Random(
         $"expiry of {(queue.IsOwned ? "owned" : "other")} keys{context.KeyQuorums.Groups[queue.Group].Prefix}");
@@ -54,7 +56,7 @@ internal sealed class KeyExpirer(
     /// <summary>Sends the keys that are due, unless the last block is still under way.</summary>
     public void Propose()
     {
-        var (now, count) = (clock.MonotonicClock, Math.Max(1, _blockSize - (OpensSession ? 1 : 0)));
+        var (now, count) = (_clock.MonotonicClock, Math.Max(1, _blockSize - (OpensSession ? 1 : 0)));
         var isInFlight = _unanswered.Count > 0 && now < _sentAt + Timeout;
         if (isInFlight)
         {
@@ -117,7 +119,7 @@ internal sealed class KeyExpirer(
         }
 
         _unanswered.Clear();
-        (_sentAt, _isRepeated) = (clock.MonotonicClock, isRepeated);
+        (_sentAt, _isRepeated) = (_clock.MonotonicClock, isRepeated);
         var (lowest, commands) = (_sequence + 1, new List<(long, ReadOnlyMemory<byte>)>(due.Count));
         if (OpensSession)
         {
@@ -133,14 +135,14 @@ internal sealed class KeyExpirer(
         }
 
         var block = BatchWriter.Block(session, lowest, commands);
-        pass(new IncomingBatch(block, session, _sequence, ReadMode.Log, Origin.Of(gateway), 0));
+        pass(new IncomingBatch(block, session, _sequence, ReadMode.Log, Origin.Of(_gateway), 0));
     }
 
     private bool TryChooseSession(out ulong session)
     {
         try
         {
-            session = _session ??= SessionIds.Choose(clock.Now, _random, _minSessionId);
+            session = _session ??= SessionIds.Choose(_clock.Now, _random, _minSessionId);
             return true;
         }
         catch (InvalidOperationException)

@@ -13,11 +13,12 @@ namespace Paxi.Actors.Gateway;
 /// and <c>store.revisions</c> allow it, and converts it to its form in the log. Timers and replies for the gateway's
 /// own commands go to <see cref="StoreMaintenance"/>.
 /// </summary>
+/// <param name="startScan">Receives a <see cref="ScanKeys"/>: its block, its sequence number and its body.</param>
 /// <param name="actor">The gateway's actor context.</param>
 internal sealed class StoreAdmission(
-    ReplicaContext context, IProtocol protocol, IWithTimers gateway, IActorContext actor,
-    Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
-    : AdmissionFilter(pass, answer, actor.System.Clock())
+    ReplicaContext context, IProtocol protocol, RequestRouter router,
+    Action<IncomingBatch, long, ReadOnlyMemory<byte>> startScan, IWithTimers gateway, IActorContext actor)
+    : AdmissionFilter(router.Route, router.RefuseCommands, actor.System.Clock())
 {
     private readonly StoreFeatures _features = new(context, protocol);
     private readonly bool _hasTotalOrder = protocol.Promises.OneLog;
@@ -39,8 +40,7 @@ internal sealed class StoreAdmission(
         }
     }
 
-    private StoreMaintenance Maintenance =>
-        field ??= new(context, protocol, _features, gateway, actor.Self, Time, Pass);
+    private StoreMaintenance Maintenance => field ??= new(context, protocol, _features, gateway, actor, Pass);
 
     public override void Start()
     {
@@ -48,7 +48,7 @@ internal sealed class StoreAdmission(
         Maintenance.Start();
     }
 
-    public override void Take(IncomingBatch batch)
+    public override void Admit(IncomingBatch batch)
     {
         Maintenance.CheckVersions();
         var reader = new BatchReader(batch);
@@ -66,7 +66,7 @@ internal sealed class StoreAdmission(
         Pass(batch);
     }
 
-    public override bool TryAnswerForeign(IncomingBatch batch, MachineKind machine)
+    public override bool TryAnswerForOtherMachine(IncomingBatch batch, MachineKind machine)
     {
         if (machine != MachineKind.Custom || !_features.IsStore)
         {
@@ -78,9 +78,9 @@ internal sealed class StoreAdmission(
         return true;
     }
 
-    public override void Take(IClientReply reply) => Maintenance.Take(reply);
+    public override void OnOwnReply(IClientReply reply) => Maintenance.Take(reply);
 
-    public override void Take(IAdmissionMessage message)
+    public override void Receive(IAdmissionMessage message)
     {
         switch (message)
         {
@@ -97,9 +97,12 @@ internal sealed class StoreAdmission(
         }
     }
 
-    public override void Follow(ReplicaId? leader) => Maintenance.Follow(leader);
+    public override void OnLeaderChanged(ReplicaId? leader) => Maintenance.Follow(leader);
 
     public override void FollowQuota(long bytes) => Maintenance.FollowQuota(bytes);
+
+    protected override void AnswerHere(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command) =>
+        startScan(batch, sequence, command);
 
     private static bool IsPlainWrite(ReadOnlySpan<byte> body) => !body.IsEmpty && (KeyValueOperation)body[0]
         is KeyValueOperation.Set or KeyValueOperation.Delete or KeyValueOperation.CompareAndSet
@@ -150,7 +153,7 @@ internal sealed class StoreAdmission(
 
         if (code == StoreCode.ScanKeys)
         {
-            return new(Route.Scan, body[^command.Length..]);
+            return new(Route.AnswerHere, body[^command.Length..]);
         }
 
         if (!protocol.Promises.HasLevels && StoreBodies.Adds(command))

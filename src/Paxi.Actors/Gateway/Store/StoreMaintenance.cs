@@ -10,16 +10,18 @@ namespace Paxi.Actors.Gateway;
 /// Proposes the store's maintenance commands: enabling revisions, the ticks that expire leases, the expiry of keys, and
 /// trimming old versions. Until one of those is needed, it has no timer and sends nothing.
 /// </summary>
-/// <param name="self">The gateway.</param>
+/// <param name="actor">The gateway's actor context.</param>
 /// <param name="pass">Receives a block on its way to the log.</param>
 internal sealed class StoreMaintenance(
-    ReplicaContext context, IProtocol protocol, StoreFeatures features, IWithTimers gateway, IActorRef self,
-    ITimeProvider time, Action<IncomingBatch> pass)
+    ReplicaContext context, IProtocol protocol, StoreFeatures features, IWithTimers gateway, IActorContext actor,
+    Action<IncomingBatch> pass)
 {
     private static readonly TimeSpan EnableDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    private readonly TimeSpan _startedAt = time.MonotonicClock;
+    private readonly IActorRef _self = actor.Self;
+    private readonly ITimeProvider _time = actor.System.Clock();
+    private readonly TimeSpan _startedAt = actor.System.Clock().MonotonicClock;
     private readonly bool _hasTotalOrder = protocol.Promises.OneLog;
     private LeaseClock? _leaseClock;
     private KeyExpirer[]? _expirers;
@@ -29,13 +31,13 @@ internal sealed class StoreMaintenance(
     public bool IsTicking => _leaseClock is { IsTicking: true };
 
     private GatewaySession Session =>
-        field ??= new GatewaySession(self, time, context.Random("gateway session"), pass);
+        field ??= new GatewaySession(_self, _time, context.Random("gateway session"), pass);
 
     /// <summary>Null without a total order.</summary>
     private VersionTrimmer? Trimmer => field ??= _hasTotalOrder && context.StoreMonitor is { } monitor
         ? new VersionTrimmer(
             monitor, lowersLimit: !features.AreOff, gateway.Timers,
-            () => new GatewaySession(self, time, context.Random("trim session"), pass))
+            () => new GatewaySession(_self, _time, context.Random("trim session"), pass))
         : null;
 
     public void Start()
@@ -124,7 +126,7 @@ internal sealed class StoreMaintenance(
         if (context.StoreMonitor?.DeadlinesOf(context) is { } deadlines && context.Quorums.IndexOf(context.Self) >= 0)
         {
             context.CountTowardsQuota(() => deadlines.Bytes);
-            deadlines.Attach(self, context.KeyQuorums);
+            deadlines.Attach(_self, context.KeyQuorums);
             ScheduleExpiry(deadlines);
         }
     }
@@ -143,7 +145,7 @@ internal sealed class StoreMaintenance(
         [
             .. context.KeyQuorums.Groups
                 .SelectMany(static group => new ExpiryQueue[] { new(group.Index, true), new(group.Index, false) })
-                .Select(queue => new KeyExpirer(context, deadlines, queue, self, time, features.OnSingleKeys, pass)
+                .Select(queue => new KeyExpirer(context, deadlines, queue, actor, features.OnSingleKeys, pass)
                 {
                     OpensSession = !protocol.Promises.HasKeyLogs,
                 }),
@@ -167,8 +169,8 @@ internal sealed class StoreMaintenance(
             return;
         }
 
-        var notification = monitor.Read(self);
-        _leaseClock ??= notification.Leases > 0 ? new LeaseClock(context, WakeClock, time, Session, _startedAt) : null;
+        var notification = monitor.Read(_self);
+        _leaseClock ??= notification.Leases > 0 ? new LeaseClock(context, WakeClock, _time, Session, _startedAt) : null;
         _leaseClock?.Follow(notification, isFirst: (_leader ?? context.Members[0]) == context.Self);
     }
 

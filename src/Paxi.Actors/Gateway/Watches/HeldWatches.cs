@@ -21,8 +21,8 @@ namespace Paxi.Actors.Gateway;
 /// <param name="pass">Takes a read that is to be executed now.</param>
 /// <param name="replies">Answers the client directly.</param>
 internal sealed class HeldWatches(
-    ReplicaContext context, StoreMonitor store, IWithTimers gateway, IActorContext actor, Action<IncomingBatch> pass,
-    ReplyRouter replies, ProtocolPromises promises)
+    ReplicaContext context, ProtocolPromises promises, Action<IncomingBatch> pass, ReplyRouter replies,
+    IWithTimers gateway, IActorContext actor)
 {
     private const int TicksPerPeerRound = 10;
 
@@ -37,6 +37,7 @@ internal sealed class HeldWatches(
 
     private static readonly TimeSpan s_tick = WatchHold.MaxDuration / 5;
 
+    private readonly StoreMonitor _store = context.StoreMonitor!;
     private readonly IActorRef _self = actor.Self;
     private readonly ITimeProvider _time = actor.System.Clock();
     private readonly HeldReadIndex _held = new();
@@ -72,16 +73,19 @@ internal sealed class HeldWatches(
 
     private Random Random => field ??= context.Random("watches");
 
+    public static bool AreOffered(ReplicaContext context, ProtocolPromises promises) =>
+        context.StoreMonitor is not null && (promises.OneLog || promises.WatchesKeys);
+
     /// <summary>Takes the reads that are to be held out of a well-formed block.</summary>
     /// <returns>The other commands; null if there are none.</returns>
-    public IncomingBatch? Take(IncomingBatch batch)
+    public IncomingBatch? HoldReads(IncomingBatch batch)
     {
         if (batch.Mode != ReadMode.Any || batch.Origin.Client is null || ReadsOf(batch) is not { } reads)
         {
             return batch;
         }
 
-        if (context.Quorums.IndexOf(context.Self) < 0 || store.Feed.Progress == FeedProgress.Behind)
+        if (context.Quorums.IndexOf(context.Self) < 0 || _store.Feed.Progress == FeedProgress.Behind)
         {
             // A replica without a vote learns no decisions, and one that is behind would report old ones as new.
             Redirect(batch);
@@ -111,7 +115,7 @@ internal sealed class HeldWatches(
     /// <inheritdoc cref="PeerProgress.TryTake"/>
     public bool TryTake(ClientReplies answer) => _feed?.Peers.TryTake(answer) == true;
 
-    public void Take(WatchSignal signal)
+    public void Receive(WatchSignal signal)
     {
         if (_feed is not { } feed)
         {
@@ -141,14 +145,14 @@ internal sealed class HeldWatches(
         if (context.KeptFromLastEpoch<StrongBox<OpenFeed?>>(nameof(OpenFeed)) is not { Value: { } kept } box
             || !context.HasRetainedStateMachine)
         {
-            store.Feed.Close(ActorRefs.Nobody);
+            _store.Feed.Close(ActorRefs.Nobody);
             return;
         }
 
         box.Value = null;
         _feed = kept with { Peers = new PeerProgress(context, (ulong)Random.NextInt64(), promises.OneLog) };
         _ticks = kept.IdleFor;
-        store.Feed.PassTo(_self);
+        _store.Feed.PassTo(_self);
         gateway.Timers.StartPeriodicTimer(WatchSignal.Due, WatchSignal.Due, s_tick);
         ReadFeed(_feed);
     }
@@ -160,7 +164,7 @@ internal sealed class HeldWatches(
         {
             var kept = _feed with { IdleFor = _ticks - _lastReadTick };
             context.KeepForNextEpoch(nameof(OpenFeed), new StrongBox<OpenFeed?>(kept));
-            store.Feed.Pause();
+            _store.Feed.Pause();
         }
         else
         {
@@ -170,7 +174,7 @@ internal sealed class HeldWatches(
 
     private void CloseFeed()
     {
-        store.Feed.Close(_self);
+        _store.Feed.Close(_self);
         _feed = null;
     }
 
@@ -239,14 +243,14 @@ internal sealed class HeldWatches(
     private OpenFeed OpenNewFeed()
     {
         // The time distinguishes feeds even if the generator repeats after a restart.
-        var start = promises.OneLog ? store.Revision + 1 : Random.NextInt64(1L << 60) + _time.Now.UtcTicks;
+        var start = promises.OneLog ? _store.Revision + 1 : Random.NextInt64(1L << 60) + _time.Now.UtcTicks;
         var feed = new OpenFeed(
             new PeerProgress(context, (ulong)Random.NextInt64(), promises.OneLog),
             promises.OneLog ? null : new KeyChangePages(context.Self, start, context.Contact))
         {
             Recent = new RecentChanges(start),
         };
-        store.Feed.Open(_self, feed.Recent.End);
+        _store.Feed.Open(_self, feed.Recent.End);
         gateway.Timers.StartPeriodicTimer(WatchSignal.Due, WatchSignal.Due, s_tick);
         return feed;
     }
@@ -280,7 +284,7 @@ internal sealed class HeldWatches(
 
     private void ReadFeed(OpenFeed feed)
     {
-        var (start, end, keys) = store.Feed.Take();
+        var (start, end, keys) = _store.Feed.Take();
         if (start != feed.Recent.End)
         {
             // Some changes are missing here, so every read consults the store's history or reports a gap.
@@ -323,7 +327,7 @@ internal sealed class HeldWatches(
 
         if (_ticks % TicksPerPeerRound == 0)
         {
-            feed.Peers.Ask(store.Revision);
+            feed.Peers.Ask(_store.Revision);
         }
 
         while (_held.Oldest is { } held && _time.MonotonicClock - held.Since > WatchHold.MaxDuration - s_tick)

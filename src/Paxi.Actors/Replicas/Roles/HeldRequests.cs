@@ -65,7 +65,7 @@ internal sealed class HeldRequests<T>(IWithTimers role, ITimeProvider clock)
 }
 
 /// <summary>The timer message that tells a role to call <see cref="HeldRequests{T}.TakeExpired"/>.</summary>
-internal sealed record HeldDue : INoSerializationVerificationNeeded
+internal sealed record HeldDue : INoSerializationVerificationNeeded, IRequestRouterMessage
 {
     public static readonly HeldDue Instance = new();
 }

@@ -9,7 +9,8 @@ namespace Paxi.Actors.Replicas;
 /// <param name="isRefused">
 /// Whether the commands were discarded before being proposed or forwarded, so they may get new sequence numbers.
 /// </param>
-internal sealed class QuorumMissing(Batch batch, string reason, bool isRefused) : INoSerializationVerificationNeeded
+internal sealed class QuorumMissing(Batch batch, string reason, bool isRefused)
+    : INoSerializationVerificationNeeded, IReplyRouterMessage
 {
     internal Batch Batch => batch;
 

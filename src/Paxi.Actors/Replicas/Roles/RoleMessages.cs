@@ -49,7 +49,7 @@ public sealed record Propose(Batch Batch) : INoSerializationVerificationNeeded
 /// <param name="Hops">As in <see cref="Propose.Hops"/>.</param>
 /// <param name="Batch">Blocks of any number of sessions.</param>
 internal sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Batch)
-    : INoSerializationVerificationNeeded
+    : INoSerializationVerificationNeeded, IRequestRouterMessage
 {
     /// <summary>As in <see cref="Propose.Mode"/>.</summary>
     public ReadMode Mode { get; init; }
@@ -63,7 +63,7 @@ internal sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Ba
 /// it to <paramref name="Leader"/> if that is another replica, and otherwise sends the client a refusal.
 /// </summary>
 public sealed record ProposalRefused(Batch Batch, Clients.RefusalReason Reason, ReplicaId? Leader)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded, IRequestRouterMessage;
 
 /// <summary>Proposer → gateway: the current leader as far as this replica knows; null if there is none.</summary>
 public sealed record LeaderChanged(ReplicaId? Leader, Ballot Ballot) : INoSerializationVerificationNeeded;
@@ -76,7 +76,7 @@ public sealed record ReadRequests(ReadMode Mode, Batch Batch) : INoSerialization
 
 /// <summary>Reader → gateway: the reads were not answered.</summary>
 public sealed record ReadsRefused(Batch Batch, Clients.RefusalReason Reason, ReplicaId? Leader)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded, IRequestRouterMessage;
 
 /// <summary>
 /// Learner or reader → gateway: results for the waiting clients. Only the replica that proposed the batch sends it.
