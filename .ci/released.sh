@@ -50,7 +50,7 @@ check_previous_client() { # check_previous_client PAXI_DLL
 
 check_upgrade() { # check_upgrade PAXI_DLL
   await_release && step "upgrade from the previous release under load" 18 \
-    .ci/upgrade "$1" "${PAXI_EXTENDED:+paxos:listed,raft,wpaxos:listed,}wpaxos" 4 "$previous_program"
+    .ci/upgrade "$1" "${PAXI_EXTENDED:+paxos:listed,raft,wpaxos:listed,wpaxos:da70e9b6,}wpaxos" 4 "$previous_program"
 }
 
 serve_previous_client() { # serve_previous_client PAXI_DLL

@@ -20,6 +20,7 @@ internal static class PartialCluster
         var epoch = ReplicaStart.ConfiguredEpoch(cluster.Protocol, voters, cluster.Settings) with
         {
             Identity = new DeploymentIdentity(features.NewId(random), 1, journals),
+            Level = cluster.Protocol.Promises.HasLevels ? Epoch.HighestLevel : 0,
         };
         var created = EpochJournal.Created((SimulatedWorld.Epoch + cluster.World.Now).ToUnixTimeSeconds());
         foreach (var (id, journal) in journals)

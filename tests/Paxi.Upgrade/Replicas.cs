@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Formats.Tar;
 using System.Globalization;
+using System.IO.Compression;
 using System.Text.Json;
 using Paxi.Tests;
 
@@ -22,7 +24,14 @@ internal sealed class Replicas : IAsyncDisposable
     {
         _deployment = deployment;
         File.WriteAllText(ClientFile, deployment.ClientFile);
+        if (deployment.Sample is { } sample)
+        {
+            using var archive = new GZipStream(File.OpenRead(sample), CompressionMode.Decompress);
+            TarFile.ExtractToDirectory(archive, _directory, overwriteFiles: false);
+        }
     }
+
+    public bool HasSample => _deployment.Sample is not null;
 
     public string Algorithm => _deployment.Algorithm;
 
@@ -86,6 +95,30 @@ internal sealed class Replicas : IAsyncDisposable
     public async Task<long?> ReadAsync(int index, string key) =>
         await GetAsync(index, key) is { } text ? text.Length == 0 ? 0 : long.Parse(text, CultureInfo.InvariantCulture)
             : null;
+
+    /// <summary>The feature level of the replica's epoch.</summary>
+    public async Task<int> LevelAsync(int index)
+    {
+        using var status = JsonDocument.Parse(await Http.GetStringAsync(Rest(index, "status")));
+        var level = status.RootElement.GetProperty("roles").GetProperty("epochs").GetProperty("level");
+        return int.Parse(level.ToString(), CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>The keys of the sample that the replica does not return with their recorded values.</summary>
+    public async Task<List<string>> FindChangedSampleKeysAsync(int index)
+    {
+        var changed = new List<string>();
+        foreach (var line in await File.ReadAllLinesAsync(Path.Combine(_directory, "expected")))
+        {
+            var fields = line.Split('\t');
+            if (await GetAsync(index, fields[0]) != fields[1])
+            {
+                changed.Add(fields[0]);
+            }
+        }
+
+        return changed;
+    }
 
     /// <summary>Waits until all replicas have the same versions of the key. Returns null if they never do.</summary>
     /// <param name="report">Receives the difference.</param>

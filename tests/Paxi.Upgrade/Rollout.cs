@@ -8,6 +8,9 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
     private const int RestWriters = 8;
     private const int ShellWriters = 2;
 
+    /// <summary>The highest feature level of the previous release.</summary>
+    private const int PreviousLevel = 7;
+
     /// <summary>As long as a client waits for one command: who is not served for that time sees an outage.</summary>
     private static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(10);
 
@@ -22,11 +25,21 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
             replicas.Start(index, before);
         }
 
-        await Replicas.UntilAsync("paxi bootstrap succeeds",
-            async () => (await replicas.CallAsync(before, "bootstrap")).Status == 0);
+        if (!replicas.HasSample)
+        {
+            await Replicas.UntilAsync("paxi bootstrap succeeds",
+                async () => (await replicas.CallAsync(before, "bootstrap")).Status == 0);
+        }
+
         for (var index = 0; index < Deployment.Count; index++)
         {
             await replicas.UntilReadyAsync(index);
+        }
+
+        if (replicas.HasSample)
+        {
+            // The samples have fz = 0, with which a restart of a zone's only replica pauses requests.
+            await ApplyPlacementAsync(before, "grid.fz = 1\nplacement = []");
         }
 
         var revisions = await RevisionCheck.BeginAsync(replicas, before, Writer.PrefixOf(RestWriters), _progress);
@@ -55,7 +68,8 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
 
     private async Task UpgradeAsync(FinishCheck finish)
     {
-        for (var index = 0; index < Deployment.Count; index++)
+        await (replicas.HasSample ? LiftAsync() : ReplaceAsync(0, after, "upgraded"));
+        for (var index = 1; index < Deployment.Count; index++)
         {
             await ReplaceAsync(index, after, "upgraded");
         }
@@ -69,12 +83,30 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
 
         _progress.Event = "while the upgrade was finished";
         await finish.FinishAsync();
-        await ApplyPlacementAsync();
+
+        // The new program can change the rules of a cluster that the old one has created.
+        await ApplyPlacementAsync(
+            after, $$"""placement = [{ prefix = "{{Writer.PrefixOf(0)}}", zones = [1], fz = 0 }]""");
         await Task.Delay(time / 4);
     }
 
-    /// <summary>The new program can change the rules of a cluster that the old one has created.</summary>
-    private async Task ApplyPlacementAsync()
+    /// <summary>The first upgraded replica lifts the cluster, with the votes of two that keep serving.</summary>
+    private async Task LiftAsync()
+    {
+        var first = await replicas.LevelAsync(1);
+
+        // At level 6, these transactions are two-phase commits, which the new program finds in its journal.
+        await (_orders?.RunRoundAsync() ?? Task.CompletedTask);
+        await ReplaceAsync(0, after, "upgraded");
+        var lifted = await replicas.LevelAsync(1);
+        Console.WriteLine($"      the level rose from {first} to {lifted}");
+        if (first >= PreviousLevel || lifted != PreviousLevel)
+        {
+            _progress.Problem($"the first upgraded replica did not lift the cluster to level {PreviousLevel}");
+        }
+    }
+
+    private async Task ApplyPlacementAsync(string program, string rules)
     {
         if (replicas.Algorithm != "wpaxos")
         {
@@ -82,10 +114,9 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         }
 
         var file = replicas.ClientFile + ".rules";
-        await File.WriteAllTextAsync(
-            file, $$"""placement = [{ prefix = "{{Writer.PrefixOf(0)}}", zones = [1], fz = 0 }]""");
+        await File.WriteAllTextAsync(file, rules);
         await Replicas.UntilAsync("paxi placement apply succeeds",
-            async () => (await replicas.CallAsync(after, "placement", "apply", file)).Status == 0);
+            async () => (await replicas.CallAsync(program, "placement", "apply", file)).Status == 0);
     }
 
     private async Task ReplaceAsync(int index, string program, string step, Func<Task>? whileStopped = null)
@@ -118,6 +149,11 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
 
         await CheckAsync(keys, "after all were killed and started again");
         await revisions.CheckLeaseAsync();
+        if (replicas.HasSample && await replicas.FindChangedSampleKeysAsync(0) is [_, ..] changed)
+        {
+            _progress.Problem($"these keys of the sample have changed: {string.Join(' ', changed)}");
+        }
+
         if (_progress.Gap > LongestGap)
         {
             _progress.Problem($"no write was acknowledged for {_progress.Gap.TotalSeconds:0.0} s {_progress.GapEvent}");

@@ -33,7 +33,7 @@ internal sealed class EpochActivator(
         // A sweep (the erasure of deleted keys) is already logged by the replica that drives it.
         var isSweep = epoch.Generation.SweptEpoch == epoch.Number && previous?.Number == epoch.Number - 1;
         host.Log.Log(isSweep ? LogLevel.DebugLevel : LogLevel.InfoLevel, $"{epoch} begins at {state.Self}");
-        if (previous?.Level < epoch.Level && previous.Identity is not null)
+        if (previous is { Identity: not null } && epoch.Level > Math.Max(previous.Level, Epoch.LowestLevel))
         {
             host.Log.Warning("The upgrade is finished, so earlier releases can no longer run replica {0}.", state.Self);
         }

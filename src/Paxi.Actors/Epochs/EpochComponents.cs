@@ -57,9 +57,11 @@ internal sealed class EpochComponents
         Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);
         Sweep = new(state);
         Floors = new(host, state, new QuorumProbe(host, state, options, Journals, rules));
-        Upgrade = new(host, state, options, Journals, Heartbeats, Peers);
+        Upgrade = new(host, state, options, Journals, Heartbeats);
+        Lift = new(host, state, options, Journals, Peers, Heartbeats);
         var maintenance = new EpochMaintenance(state, options, acceptor, Voter, Journals, Liveness, InSync, rules);
-        Planner = new(state, Proposer, Changer, Replacement, Bootstrap, Sweep, Upgrade, Floors, maintenance);
+        Planner = new(
+            state, Proposer, Changer, Replacement, Bootstrap, Sweep, Upgrade, Floors, maintenance, Lift, Conflicts);
         Missed = new(host, state, options, store, roles);
         Activator = new(host, state, Peers, Heartbeats, roles, Conflicts, Removal, Changer, Missed);
         var adopter = new EpochAdopter(host, state, acceptor, Proposer, Liveness, Leases, roles, Conflicts, Activator);
@@ -112,6 +114,8 @@ internal sealed class EpochComponents
     public FloorRaising Floors { get; }
 
     public UpgradeFinisher Upgrade { get; }
+
+    public ClusterLift Lift { get; }
 
     public EpochPlanner Planner { get; }
 

@@ -115,7 +115,7 @@ internal sealed class EpochLearner(
         {
             roles.Deny($"{self} has no journal but is a voter in {epoch}, "
                 + $"and that epoch of {from} has no journal IDs to show whether it has voted before; "
-                + $"remove {self} from the members, then start it with --join");
+                + $"remove {self} from the members with the previous release, then start it with --join");
         }
         else if (epoch.Identity.JournalOf(self) != 0)
         {

@@ -7,7 +7,7 @@ namespace Paxi.Actors.Epochs;
 internal sealed class EpochPlanner(
     IEpochState state, EpochProposer proposer, MembershipChanger changer, VoterReplacement replacement,
     ClusterBootstrap bootstrap, SweepEnding sweep, UpgradeFinisher upgrade, FloorRaising floors,
-    EpochMaintenance maintenance)
+    EpochMaintenance maintenance, ClusterLift lift, ClusterIdConflicts conflicts)
 {
     /// <summary>Starts or schedules a proposal if one is needed. Call it after anything has changed.</summary>
     public void Advance()
@@ -25,6 +25,11 @@ internal sealed class EpochPlanner(
             {
                 ProposeOrSchedule(isFirst: first == state.Self);
             }
+        }
+        else if (lift.IsPending)
+        {
+            // The other voters may run the previous release, which never proposes it.
+            Propose();
         }
         else if (epoch.IsJoint)
         {
@@ -84,6 +89,12 @@ internal sealed class EpochPlanner(
         if (state.IsNew)
         {
             return bootstrap.FirstEpoch();
+        }
+
+        if (lift.IsPending)
+        {
+            // A new epoch could change which of two conflicting clusters has precedence.
+            return conflicts.IsSuspended ? null : lift.NextEpoch();
         }
 
         if (state.Current.IsJoint || changer.IsActive)

@@ -165,9 +165,6 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
             case EpochIdentity identity:
                 OnIdentity(identity);
                 break;
-            case PlacementSupported { WantsReply: true } question:
-                _context.Links.Send(question.From, new PlacementSupported(_context.Self, WantsReply: false));
-                break;
             case LevelSupported supported:
                 _parts.Journals.Note(supported);
                 break;
@@ -229,6 +226,7 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
         _parts.Replacement.OnInterval();
         _parts.Conflicts.OnInterval();
         _parts.Upgrade.OnInterval();
+        _parts.Lift.OnInterval();
 
         // A cluster that has stopped for a voter of another cluster must not get rid of that voter and resume.
         if (!_parts.Conflicts.IsSuspended && !_parts.Changer.IsActive)

@@ -16,11 +16,11 @@ internal readonly record struct ErasedList(long Epoch, long Previous, ReadOnlyMe
 /// table 6   "next"       sessions                                the erased sessions if it does
 /// table 6   "swept"      epoch varint                            the last sweep that this journal reflects
 /// table 6   "sessions"   sessions                                the erased sessions of that sweep and all before
-/// From format version (Epoch.Level) 5 on:
 /// table 6   "fetched"    epoch varint, sessions                  a peer's history is copied up to that sweep
 /// table 7   epoch u64    as in table 5                           the history: the list that this epoch has erased
 /// table 9   epoch u64    previous varint, bytes varint           the index of the history
 /// </code>
+/// A sweep that was stored at level 0 has no ID and no entry in the history, because every voter took part in it.
 /// </summary>
 internal static class SweepRecords
 {

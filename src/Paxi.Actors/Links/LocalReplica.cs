@@ -42,6 +42,8 @@ internal sealed class LocalReplica(
 
     public PeerContacts? Contacts => _start.Contacts;
 
+    public bool AwaitsLift => _start.AwaitsLift;
+
     public Epoch? Stored => _start.Stored;
 
     public DeploymentIdentity? Identity => Stored?.Identity;

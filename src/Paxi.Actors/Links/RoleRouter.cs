@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
@@ -11,7 +12,7 @@ namespace Paxi.Actors.Links;
 /// of their own epoch, so that they never count a vote that was cast under other quorums. The gateway and the epochs
 /// actor get the messages of all epochs.
 /// </summary>
-internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ILoggingAdapter log)
+internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ITransport transport, ILoggingAdapter log)
 {
     private const long MaxHeldBytes = 16 << 20;
     private const long MaxEarlyBytes = 4 << 20;
@@ -63,6 +64,12 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ILog
         else if (local.Roles is not null)
         {
             local.Roles.Role(KernelRoles.Gateway).Tell(message, sender);
+        }
+        else if (local.AwaitsLift && message is ClientRequests requests && sender is not null)
+        {
+            // The wait may be long. A refusal lets the client try another replica at once, or report a missing quorum.
+            var refusal = new ClientRefusal(requests.Session, requests.Request, RefusalReason.NoLeader, null);
+            transport.Reply(sender, refusal);
         }
         else if (!local.IsPaused || !_heldForGateway.TryAdd(new HeldMessage(message, sender, 0, 0)))
         {

@@ -37,7 +37,8 @@ internal sealed class AdminRequests(
         var (roles, protocol) = (phase.RunningRoles, start.Protocol);
         switch (message)
         {
-            case EpochRequest or PlacementRequest when phase is AwaitingLeases or RecordingMove or AwaitingVote:
+            case EpochRequest or PlacementRequest
+                when phase is AwaitingLeases or RecordingMove or AwaitingVote or AwaitingLift:
                 // The replica does not answer, because its epoch may not be the cluster's.
                 break;
             case EpochRequest:
@@ -179,7 +180,7 @@ internal sealed class AdminRequests(
         {
             Refuse(_changeAccess.Refusal());
         }
-        else if (phase is not WithEpochs { Epochs: var epochs } || phase is AwaitingVote)
+        else if (phase is not WithEpochs { Epochs: var epochs } || phase is AwaitingVote or AwaitingLift)
         {
             Refuse(NotRunning);
         }

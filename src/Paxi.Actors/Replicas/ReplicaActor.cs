@@ -28,6 +28,7 @@ namespace Paxi.Actors.Replicas;
 /// OpeningJournal  a commit, after all earlier writes         RecordingMove if the address has changed; else as below
 /// RecordingMove   all voters to store the move               Running or AwaitingVote, as Startup.Decide says
 /// AwaitingVote    an epoch in which it may act               Running; ChangingEpoch if earlier roles still stop
+/// AwaitingLift    an epoch with a cluster ID and its level   Running; AwaitingVote if its vote is denied
 /// Running         a new epoch, or the denial of its vote     ChangingEpoch, or AwaitingVote
 /// ChangingEpoch   the old roles to stop, and their writes    Running; AwaitingVote if its vote is denied
 ///                 or the writes of IProtocol.PrepareJournal
@@ -43,8 +44,8 @@ namespace Paxi.Actors.Replicas;
 /// a role violates an invariant, or the replica has diverged  Stopping, without a restart
 /// a crash is injected                                        Stopping, with a restart after the crash's duration
 /// </code>
-/// Only its retry ends the phase Failed. The first six phases, except Running, are reported as
-/// <see cref="ReplicaState.Starting"/>.
+/// AwaitingLift takes the place of Running while the epoch is too old for the roles. Only its retry ends the phase
+/// Failed. The first seven phases, except Running, are reported as <see cref="ReplicaState.Starting"/>.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The tracked journal only wraps the store of the host.")]
 internal sealed class ReplicaActor : UntypedActor, IWithTimers
@@ -163,6 +164,9 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case VoteDenied denied:
                 OnVoteDenied(denied);
+                break;
+            case LiftDelayed delayed:
+                OnLiftDelayed(delayed.Reason);
                 break;
             case JournalRefused refused when _trackedJournal.StopReason is null:
                 OnGuardEvent(new GuardEvent.Diverged(refused.Reason));
@@ -383,7 +387,7 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
         }));
     }
 
-    /// <summary>Starts the roles, unless the protocol has to write to the journal first.</summary>
+    /// <summary>Starts the roles, unless the protocol must write to the journal first, or a lift is due.</summary>
     /// <param name="previous">The context of the epoch that has just ended; null for any other start.</param>
     private void StartRoles(IActorRef journal, IActorRef epochs, ReplicaContext? previous)
     {
@@ -404,15 +408,31 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (writes.Count == 0)
+        if (writes.Count > 0)
+        {
+            Enter(new ChangingEpoch(journal, epochs, previous, writes, $"epoch {_epoch.Number} begins"));
+            journal.Tell(new Persist(writes, writes));
+        }
+        else if (ClusterLift.IsNeeded(_epoch, _start.SupportedLevel))
+        {
+            // The journal is prepared first, because a voter that is behind may need this one's last sweep.
+            _children.StartLinks(_epoch, _epoch.Members);
+            Enter(new AwaitingLift(journal, epochs, "is upgrading the data of its cluster with the other voters"));
+        }
+        else
         {
             Enter(new Running(journal, epochs, _children.StartRoles(_epoch, journal, epochs, previous)));
             _requests.OnRolesStarted();
-            return;
         }
+    }
 
-        Enter(new ChangingEpoch(journal, epochs, previous, writes, $"epoch {_epoch.Number} begins"));
-        journal.Tell(new Persist(writes, writes));
+    private void OnLiftDelayed(string reason)
+    {
+        if (_phase is AwaitingLift waiting && waiting.Reason != reason)
+        {
+            Enter(waiting with { Reason = reason });
+            _log.Warning("Replica {0} {1}.", _start.Self, reason);
+        }
     }
 
     // Changing the epoch.
@@ -431,6 +451,9 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
                 Enter(new ChangingEpoch(waiting.Journal, waiting.Epochs, previous, changed, waiting.Reason));
                 break;
             case AwaitingVote waiting:
+                StartRoles(waiting.Journal, waiting.Epochs, previous: null);
+                break;
+            case AwaitingLift waiting:
                 StartRoles(waiting.Journal, waiting.Epochs, previous: null);
                 break;
             case Running running:
@@ -456,6 +479,9 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case AwaitingVote waiting:
                 Enter(waiting with { Reason = denied.Reason });
+                break;
+            case AwaitingLift waiting:
+                Enter(new AwaitingVote(waiting.Journal, waiting.Epochs, Previous: null, denied.Reason));
                 break;
         }
     }

@@ -34,6 +34,10 @@ internal abstract record ReplicaPhase(ReplicaState State, string Reason)
     public sealed record AwaitingVote(IActorRef Journal, IActorRef Epochs, ReplicaContext? Previous, string Reason)
         : WithEpochs(Journal, Epochs, ReplicaState.Starting, Reason);
 
+    /// <summary>The roles cannot run in the stored epoch, until <see cref="ClusterLift"/> has replaced it.</summary>
+    public sealed record AwaitingLift(IActorRef Journal, IActorRef Epochs, string Reason)
+        : WithEpochs(Journal, Epochs, ReplicaState.Starting, Reason);
+
     public sealed record Running(IActorRef Journal, IActorRef Epochs, ReplicaContext Roles)
         : WithEpochs(Journal, Epochs, ReplicaState.Running, "");
 

@@ -93,8 +93,15 @@ internal sealed record ReplicaStart
     /// </summary>
     internal bool SendsKeepalives { get => field || Transport is AkkaTransport; init; }
 
-    /// <summary>The highest <see cref="Epoch.Level"/> that the replica offers. Only the simulator lowers it.</summary>
-    internal int SupportedLevel { get; init; } = Epoch.HighestLevel;
+    /// <summary>
+    /// The highest <see cref="Epoch.Level"/> that the replica offers, which only the simulator lowers. It is 0 if the
+    /// protocol has no levels. A protocol that erases keys needs them, because only such epochs record its sweeps.
+    /// </summary>
+    internal int SupportedLevel
+    {
+        get => Protocol.Promises.HasLevels || Protocol.Promises.ErasesKeys ? field : 0;
+        init;
+    } = Epoch.HighestLevel;
 
     /// <summary>The settings that must be equal on all replicas.</summary>
     public AgreedSettings Agreed => field ??= AgreedSettings.Of(Protocol, Settings);

@@ -89,6 +89,10 @@ public sealed partial class WireRegistry : IEnvelopeCodec
         return null;
     }
 
+    /// <summary>Takes a tag without a message, so that it does not count as free.</summary>
+    private void Reserve(byte tag) => _byTag[tag] = new Entry(
+        typeof(void), tag, Role: "", Encode: null, (ref _, _) => throw new WireFormatException($"tag {tag} is unused"));
+
     private void Add(Entry entry)
     {
         if (!_byType.TryAdd(entry.Type, entry))

@@ -18,15 +18,6 @@ public sealed record Epoch
     /// <summary>The lowest <see cref="Level"/> at which the roles run. It is the highest of release 1f541300.</summary>
     internal const int LowestLevel = 7;
 
-    /// <summary>The <see cref="Level"/> from which a placement may have <c>fz = auto</c>.</summary>
-    internal const int AutomaticLevel = 7;
-
-    /// <summary>The <see cref="Level"/> from which every voter can answer a query for a descending scan.</summary>
-    internal const int DescendingScanLevel = 7;
-
-    /// <summary>The <see cref="Level"/> from which the store accepts additions.</summary>
-    internal const int AdditionsLevel = 7;
-
     /// <summary>The <see cref="Level"/> from which the commands of single-key leases are marked as strict.</summary>
     internal const int StrictLeasesLevel = 8;
 
@@ -93,8 +84,9 @@ public sealed record Epoch
     internal KeyGeneration Generation { get; init; } = KeyGeneration.First;
 
     /// <summary>
-    /// The formats that the protocol may use because every voter supports them. It is 0 or at least 5, and never falls.
-    /// It is 0 in a protocol without such levels. Each new format takes the next value, which is stored in a byte.
+    /// The formats that the protocol may use because every voter supports them. It never falls, and is 0 in a protocol
+    /// without levels. Each new format takes the next value, which is stored in a byte. An older journal may have 0,
+    /// 5 or 6, which the voters raise to <see cref="LowestLevel"/> before they serve.
     /// </summary>
     internal int Level { get; init; }
 

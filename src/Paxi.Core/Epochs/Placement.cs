@@ -43,9 +43,6 @@ internal sealed record Placement
     /// <summary>The rules with a prefix, sorted by it.</summary>
     public ImmutableArray<PlacementRule> Rules { get; }
 
-    /// <summary>Whether a rule has <c>fz = auto</c>, which needs <see cref="Epoch.AutomaticLevel"/>.</summary>
-    internal bool HasAutomaticRule => Default.IsAutomatic || Rules.Any(static rule => rule.IsAutomatic);
-
     /// <summary>The rule with the longest prefix of the key.</summary>
     public PlacementRule RuleOf(string key) =>
         Rules.LastOrDefault(rule => key.StartsWith(rule.Prefix, StringComparison.Ordinal)) ?? Default;
@@ -90,12 +87,6 @@ internal sealed record Placement
 
     /// <summary>Keeps the default rule, and replaces the others.</summary>
     internal Placement WithRules(IEnumerable<PlacementRule> rules) => new(Default, NodeFaults, rules);
-
-    /// <summary>The placement that has the same quorums with these voters, and that this level can store.</summary>
-    internal Placement AtLevel(int level, ImmutableArray<ReplicaId> voters) => level >= Epoch.AutomaticLevel
-        ? this
-        : new(Default.ZoneFaultsAmong(voters), NodeFaults,
-            Rules.Select(rule => new PlacementRule(rule.Prefix, rule.Zones, rule.ZoneFaultsAmong(voters))));
 
     /// <summary>Checks a placement that is about to be introduced. Every zone that it names must exist.</summary>
     /// <exception cref="QuorumException">These voters cannot satisfy a rule.</exception>

@@ -37,8 +37,8 @@ internal sealed record ZoneLoss
     internal long FenceFloor { get; init; }
 
     /// <summary>
-    /// Whether a lock that may outlast <see cref="ClosedFor"/> stays held. At level 0, every lock is released. The
-    /// choice is stored here because replicas may rewrite their keys in different epochs, and must all agree.
+    /// Whether a lock that may outlast <see cref="ClosedFor"/> stays held. It is false only in a removal that was
+    /// stored at level 0, which releases every lock. A replica that applies it late must agree with the others.
     /// </summary>
     internal bool KeepsHeldLocks { get; init; }
 

@@ -31,10 +31,13 @@ internal sealed record FloorsStatus(
         var hasFlexibleGrid = hasGrid && !settings.GetBoolean("grid.rows");
         var placement = PlacementDocument.InForce(epoch)
             ?? (hasFlexibleGrid ? PlacementDocument.Of(PlacementSettings.Grid(settings), []) : null);
+
+        // A replica of 1f541300 may serve in an epoch whose format has no floors.
+        var hasFloors = epoch.Level > 0 || epoch.HasPlacement;
         return new FloorsStatus(
             epoch.Number, epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor,
             settings.GetLong(StoreBodies.RevisionFloorSetting),
-            RaiseFloors.IsPossibleIn(epoch) && epoch.Voters.Contains(self), placement)
+            hasFloors && epoch.Voters.Contains(self), placement)
         {
             Voters = [.. epoch.Voters.Union(epoch.Before).Select(static voter => voter.ToString())],
         };

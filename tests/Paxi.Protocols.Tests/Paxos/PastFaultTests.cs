@@ -43,7 +43,7 @@ public sealed class PastFaultTests : IDisposable
         Run(60);
         Assert.Equal(ReplicaState.Starting, _cluster.StatusOf(s_third)!.State);
         Assert.Contains("remove 1.3", _cluster.StatusOf(s_third)!.Reason, StringComparison.Ordinal);
-        Put("k", "v");
+        Assert.Contains("needs every voter; start 1.3 ", _cluster.StatusOf(s_first)!.Reason, StringComparison.Ordinal);
     }
 
     /// <summary>The one that has a past is away; one of the others has heard of it.</summary>

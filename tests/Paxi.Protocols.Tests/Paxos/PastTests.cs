@@ -128,14 +128,13 @@ public sealed class PastTests : IDisposable
         }
 
         Start(s_first, s_second);
-        Put("k", "v");
         Run(60);
         Assert.Equal("none", DeploymentOf(s_first));
 
         Start(s_third);
         Run(60, () => _cluster.Epochs.Newest.Identity is not null && IsRunning(s_third));
-        Assert.Equal(4, _cluster.Epochs.Newest.Number);
-        Assert.Equal("v", Get("k"));
+        Assert.Equal(4, _cluster.Epochs.Newest.Identity!.Since);
+        Put("k", "v");
         Lose(s_third);
         Start(s_third);
         Run(10);

@@ -114,7 +114,7 @@ public sealed class KeyExpiryTests
     }
 
     [Theory]
-    [InlineData("m2paxos")]
+    [InlineData("vpaxos")]
     [InlineData("wankeeper")]
     public void After_all_replicas_restart_the_time_starts_again(string algorithm)
     {

@@ -151,12 +151,12 @@ internal sealed class ClusterBootstrap(
         }
 
         var voters = state.Current.Voters;
-        var level = voters.Min(voter => journals.LevelOf(voter, _startedAt) ?? 0);
+        var commonLevel = voters.Min(voter => journals.LevelOf(voter, _startedAt) ?? 0);
         return new Epoch(1, voters)
         {
             Identity = journals.NewCluster(since: 1, voters),
-            Placement = state.Current.Placement?.AtLevel(level, voters),
-            Level = level,
+            Placement = state.Current.Placement,
+            Level = options.SupportedLevel == 0 ? 0 : Math.Max(commonLevel, Epoch.LowestLevel),
         };
     }
 

@@ -75,7 +75,7 @@ internal sealed class LossPlanner(
         loss = !loss.RestoresAny ? loss : loss with
         {
             ClosedFor = request.LockTimeToLive,
-            KeepsHeldLocks = epoch.Level > 0,
+            KeepsHeldLocks = true,
             RevisionFloor = revision == 0 && settings.GetString("store.revisions") == "off"
                 ? 0
                 : Math.Max(revision, ClockFloor.Above(Math.Max(revision, configured), now)),
@@ -106,10 +106,6 @@ internal sealed class LossPlanner(
         {
             var joint = JointEpoch(new RemoveLostZone(query.Zone, TimeSpan.Zero));
             var lines = joint.KeyQuorums(quorumsOf).Groups.Select(group => Describe(group, joint));
-            lines = joint.Generation.PendingLoss is { RestoresAny: true, KeepsHeldLocks: false }
-                ? lines.Append("`paxi upgrade finish` has never run, so the removal also releases the locks that "
-                    + "the survivors know. --lock-ttl must cover them too.")
-                : lines;
             lines = joint.Generation.PendingLoss is { RestoresAny: true } loss
                 && Math.Max(loss.RevisionFloor, loss.FenceFloor) is var floor && floor > ClockFloor.At(host.WallClock)
                 ? lines.Append($"Revisions or fencing tokens are more than a day ahead of the clock of {state.Self}, "

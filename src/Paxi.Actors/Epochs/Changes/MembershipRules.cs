@@ -31,11 +31,6 @@ internal sealed class MembershipRules(
             return error;
         }
 
-        if (joint is { Placement.HasAutomaticRule: true, Level: < Epoch.AutomaticLevel })
-        {
-            return "fz = auto needs a finished upgrade; run `paxi upgrade finish` first, or give fz a number";
-        }
-
         try
         {
             if (!keepsPlacement)

@@ -7,11 +7,7 @@ namespace Paxi.Actors.Epochs;
 /// sender repeats it until the epoch's <see cref="KeyGeneration"/> shows them. The immediate answer is a
 /// <see cref="ChangeEnded"/>, which is a refusal while too few voters are reachable.
 /// </summary>
-internal sealed record RaiseFloors(long Revision, long Fence) : INoSerializationVerificationNeeded
-{
-    /// <summary>Whether the format of the epoch has floors.</summary>
-    public static bool IsPossibleIn(Epoch epoch) => epoch.Level > 0 || epoch.HasPlacement;
-}
+internal sealed record RaiseFloors(long Revision, long Fence) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Plans the epoch that raises the floors, which are the lower bounds for new revisions and fencing tokens. It changes
@@ -52,8 +48,7 @@ internal sealed class FloorRaising(IEpochHost host, IEpochState state, QuorumPro
             return null;
         }
 
-        var mayPropose = state.IsVoter && !epoch.IsJoint;
-        if (!mayPropose || !RaiseFloors.IsPossibleIn(epoch))
+        if (!state.IsVoter || epoch.IsJoint)
         {
             return null;
         }

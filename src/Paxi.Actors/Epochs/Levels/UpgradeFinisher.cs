@@ -18,8 +18,7 @@ internal sealed record FinishUpgrade : INoSerializationVerificationNeeded
 /// quorums stay the same.
 /// </remarks>
 internal sealed class UpgradeFinisher(
-    IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, EpochHeartbeats heartbeats,
-    EpochPeers peers)
+    IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, EpochHeartbeats heartbeats)
 {
     /// <summary>Each phase may take this many heartbeat intervals.</summary>
     private const int TimeoutIntervals = 12;
@@ -100,24 +99,14 @@ internal sealed class UpgradeFinisher(
     }
 
     private bool IsConfirmed(Request request) =>
-        state is { IsNew: false, IsVoter: true, Current: { IsJoint: false, Identity: not null } }
-        && !Unconfirmed(request).Any();
+        state is { IsNew: false, IsVoter: true, Current.IsJoint: false } && !Unconfirmed(request).Any();
 
-    /// <summary>
-    /// A voter must also have stored the last sweep (the erasure of deleted keys), because no list is kept for it below
-    /// level 5.
-    /// </summary>
     private IEnumerable<ReplicaId> Unconfirmed(Request request) =>
-        state.Current.Voters.Where(voter => (journals.LevelOf(voter, request.Since) ?? 0) < options.SupportedLevel
-            || (voter != state.Self && peers.NumberOf(voter) < state.Current.Generation.SweptEpoch));
+        state.Current.Voters.Where(voter => (journals.LevelOf(voter, request.Since) ?? 0) < options.SupportedLevel);
 
     private string Explain(List<ReplicaId> voters, TimeSpan since) =>
-        string.Join(", ", voters.Select(voter => journals.LevelOf(voter, since) switch
-        {
-            null => $"{voter} does not answer",
-            var level when level < options.SupportedLevel => $"{voter} is not upgraded",
-            _ => $"{voter} is catching up",
-        }))
+        string.Join(", ", voters.Select(
+            voter => journals.LevelOf(voter, since) is null ? $"{voter} does not answer" : $"{voter} is not upgraded"))
         + "; every voter must be running this release, so nothing was changed";
 
     private void End(Request request, ChangeEnded answer)

@@ -95,7 +95,7 @@ namespace Paxi.Actors.Epochs;
 //
 // A journal that holds an epoch never adopts an epoch of another cluster, even after it has lost its vote. If two
 // clusters that share replicas reach each other, one of them stops serving (ForeignPeers.cs). A stored epoch may have
-// no identity. The next epoch then gets one when all voters have reported a journal ID.
+// no identity. The voters then give it one before they serve (ClusterLift.cs).
 //
 // [1] Lamport: Paxos Made Simple. ACM SIGACT News 32(4), 2001.
 // [2] Ongaro, Ousterhout: In Search of an Understandable Consensus Algorithm. USENIX ATC 2014.

@@ -65,6 +65,10 @@ internal sealed class MemberJournals(
             : 0;
     }
 
+    /// <summary>Whether the voter has recently reported a journal that holds an epoch.</summary>
+    public bool TakesPart(ReplicaId voter) =>
+        voter == state.Self || (JournalOf(voter) != 0 && _reports[voter].TakesPart);
+
     /// <summary>Whether the voter runs as a new replica, with another journal than the one it votes with.</summary>
     public bool HasLost(ReplicaId voter, DeploymentIdentity cluster) =>
         peers.NumberOf(voter) == 0 && cluster.JournalOf(voter) != 0
@@ -127,9 +131,7 @@ internal sealed class MemberJournals(
 
         // A cluster without an ID gets one when every voter has reported a journal with which it takes part.
         // An empty journal does not count, because it may have replaced a lost one.
-        return epoch.Voters.All(voter => voter == state.Self || (JournalOf(voter) != 0 && _reports[voter].TakesPart))
-            ? epoch.ToIdentified(NewCluster(epoch.Number + 1, epoch.Voters))
-            : null;
+        return epoch.Voters.All(TakesPart) ? epoch.ToIdentified(NewCluster(epoch.Number + 1, epoch.Voters)) : null;
     }
 
     private readonly record struct Report(EpochIdentity Identity, TimeSpan At, bool TakesPart, int Level);

@@ -25,7 +25,8 @@ public sealed partial class WireRegistry
         LockUsageNote.Register(registry);
         if (protocol.Promises.ErasesKeys)
         {
-            PlacementSupported.Register(registry, RangeWire.FreeTag(registry));
+            // No message has this tag, but the next ones must keep theirs.
+            registry.Reserve(RangeWire.FreeTag(registry));
             HistoryRequest.Register(registry, RangeWire.FreeTag(registry));
             HistoryPage.Register(registry, RangeWire.FreeTag(registry));
             LevelSupported.Register(registry, RangeWire.FreeTag(registry));

@@ -40,10 +40,10 @@ public sealed record ClusterOptions
     internal bool AwaitsBootstrap { get; init; }
 
     /// <summary>
-    /// Whether the first epoch on the disks has level 0, as in a cluster whose upgrade is not finished. It has no
-    /// effect with <see cref="IsNew"/>.
+    /// The level of the first epoch on the disks, as in a cluster whose upgrade is not finished; null for
+    /// <see cref="SupportedLevel"/>. It has no effect with <see cref="IsNew"/>.
     /// </summary>
-    internal bool StartsAtLevelZero { get; init; }
+    internal int? StoredLevel { get; init; }
 
     /// <inheritdoc cref="SimulatedCluster.SupportedLevel"/>
     internal int SupportedLevel { get; init; } = Actors.Epochs.Epoch.HighestLevel;

@@ -172,7 +172,7 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Sets <see cref="ReplicaStart.SendsKeepalives"/> for the replicas that start from now on.</summary>
     internal bool SendsKeepalives { get; set; }
 
-    /// <summary>Replicas that offer no <see cref="Epoch.Level"/> from their next start.</summary>
+    /// <summary>Replicas that offer only <see cref="Epoch.LowestLevel"/> from their next start.</summary>
     internal HashSet<ReplicaId> NotUpgraded { get; } = [];
 
     /// <summary>The highest <see cref="Epoch.Level"/> that the other replicas offer from their next start.</summary>
@@ -344,12 +344,10 @@ public sealed class SimulatedCluster : IDisposable
         // Without the highest bit, the ID has no BootstrapFeatures, like that of an upgraded cluster.
         var cluster = (random.NextUInt64() | 1) & long.MaxValue;
         var configured = ReplicaStart.ConfiguredEpoch(Protocol, Replicas, Settings);
-        var level = Protocol.Promises.HasLevels && !_options.StartsAtLevelZero ? SupportedLevel : 0;
         var epoch = configured with
         {
             Identity = new DeploymentIdentity(cluster, 1, journals),
-            Placement = configured.Placement?.AtLevel(level, Replicas),
-            Level = level,
+            Level = Protocol.Promises.HasLevels ? _options.StoredLevel ?? SupportedLevel : 0,
         };
         foreach (var (id, journal) in journals)
         {
@@ -807,7 +805,7 @@ public sealed class SimulatedCluster : IDisposable
         Joins = Joining.Contains(node.Id),
         HowToBootstrap = _options.AwaitsBootstrap ? "send a request" : null,
         SendsKeepalives = SendsKeepalives,
-        SupportedLevel = NotUpgraded.Contains(node.Id) ? 0 : SupportedLevel,
+        SupportedLevel = NotUpgraded.Contains(node.Id) ? Epoch.LowestLevel : SupportedLevel,
         Address = Addresses.TryGetValue(node.Id, out var address) ? address : null,
         Protocol = Protocol,
         Quorums = Files.TryGetValue(node.Id, out var file) ? Protocol.CreateQuorums(file, Settings) : Quorums,

@@ -18,7 +18,7 @@ internal sealed class SharedKeyProbe(RunContext run)
     private const int Transactions = 40;
     private const int MaxClients = 3;
 
-    /// <summary>A transaction needs a phase 1 and, at feature level 6, four rounds.</summary>
+    /// <summary>The allowance for the phase 1 of a transaction and for its rounds.</summary>
     private const int RoundTripsEach = 5;
 
     /// <summary>The allowance for the first conflicts, with their backoffs, in election timeouts.</summary>

@@ -58,13 +58,14 @@ public sealed class SimulationRun : IDisposable
         var workload = SampleWorkload(protocol, options, plan, sizes, random);
         var steps = options.Steps is { } output ? new StepWriter(output) : null;
         var start = SampleCluster(options, plan, sizes, random, steps);
+        start = LevelUpgrade.SampleLift(start, plan, random.Fork("lift"));
         _cluster = new SimulatedCluster(protocol, start);
         _cluster.Tolerates = Tolerated.Everything;
         steps?.Describe(_cluster, options, workload);
         _run = new RunContext(options, plan, sizes, workload, _cluster);
         var probes = new ProbeClients(_run);
         _upgrade = new RollingUpgrade(_run);
-        _levels = new LevelUpgrade(_run, start.IsNew);
+        _levels = new LevelUpgrade(_run, start);
         _clients = new RunClients(_run, _upgrade);
         _store = new StoreRun(_run, probes);
         _keys = new KeyStoreRun(_run, probes);

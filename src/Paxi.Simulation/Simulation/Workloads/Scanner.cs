@@ -71,7 +71,7 @@ internal sealed class Scanner : IRunClient
         {
             Limit = _random.Next(3) == 0 ? 1 + _random.Next(4) : ScanKeys.MaxKeys,
             Mode = _random.Next(5) == 0 ? ReadMode.Any : ReadMode.Log,
-            Descending = _cluster.Epochs.Newest.Level >= Epoch.DescendingScanLevel && _random.Next(3) == 0,
+            Descending = _cluster.Protocol.Promises.HasLevels && _random.Next(3) == 0,
         };
         var reads = _keys.Index()
             .Where(key => scan.Mode != ReadMode.Any && Contains(scan.Range, key.Item))

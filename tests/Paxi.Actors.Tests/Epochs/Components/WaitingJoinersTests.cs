@@ -106,7 +106,7 @@ public sealed class WaitingJoinersTests : EpochComponentSpec
 
     private void StartWith(string quorums, string voters) => Start(epoch: EpochOf(1, Ids(voters)) with
     {
-        Level = Epoch.AutomaticLevel,
+        Level = Epoch.LowestLevel,
         Placement = quorums switch
         {
             "auto" => Placement.Of(zoneFaults: null, nodeFaults: null, []),

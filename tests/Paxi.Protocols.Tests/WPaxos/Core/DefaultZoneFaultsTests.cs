@@ -63,8 +63,7 @@ public sealed class DefaultZoneFaultsTests : IDisposable
     [Fact]
     public void A_cluster_without_a_placement_keeps_its_rule_until_the_operator_raises_it()
     {
-        Start(new() { Zones = 3, Nodes = 1, SpareZones = 1, Settings = "grid.fz = 0", SupportedLevel = 6 });
-        _cluster.SupportedLevel = Epoch.HighestLevel;
+        Start(new() { Zones = 3, Nodes = 1, SpareZones = 1, Settings = "grid.fz = 0", StoredLevel = 6 });
         var silent = ConfigurationFactory.ParseString("grid.fz = auto").WithFallback(_cluster.Settings);
         foreach (var id in _cluster.Replicas.AddRange(_cluster.Spares))
         {
@@ -82,18 +81,8 @@ public sealed class DefaultZoneFaultsTests : IDisposable
         Assert.Null(_cluster.Epochs.Newest.Placement);
         Assert.True(WritesAlone());
 
-        Assert.Contains("paxi upgrade finish", Apply(s_automatic), StringComparison.Ordinal);
-        Change(FinishUpgrade.Instance);
         Assert.Null(Apply(s_automatic));
         Assert.False(WritesAlone());
-    }
-
-    [Fact]
-    public void Founders_below_the_level_of_auto_get_its_number()
-    {
-        Start(new() { Zones = 3, Nodes = 1, IsNew = true, SupportedLevel = 6 });
-
-        Assert.Equal(new Placement(1, null, []), _cluster.Epochs.Newest.Placement);
     }
 
     private void Start(ClusterOptions options)

@@ -36,21 +36,23 @@ public sealed class LockRecoveryTests
     }
 
     [Theory]
-    [InlineData(true, 1)]
-    [InlineData(false, 2)]
-    public void The_removal_has_the_released_form_until_the_upgrade_is_finished(bool isUpgrading, byte form)
+    [InlineData(false, 1)]
+    [InlineData(true, 2)]
+    public void A_removal_keeps_held_locks_and_the_form_of_level_0_can_still_be_stored(bool keepsHeldLocks, byte form)
     {
         using var cluster = new SimulatedCluster(
-            WPaxosProtocol.WPaxos,
-            new() { Zones = 3, Nodes = 1, Settings = "grid.fz = 0", StartsAtLevelZero = isUpgrading });
+            WPaxosProtocol.WPaxos, new() { Zones = 3, Nodes = 1, Settings = "grid.fz = 0", StoredLevel = 0 });
         cluster.Start();
         cluster.World.Advance(TimeSpan.FromSeconds(3));
         cluster.Node("3.1").Crash();
         cluster.World.Adopt();
         cluster.Tell(LossCluster.Driver, new RemoveLostZone(3, TimeSpan.Zero), static _ => { });
         cluster.World.Advance(TimeSpan.FromSeconds(5));
+        var decided = cluster.Epochs.Newest.Generation.LastLoss!;
+        Assert.True(decided.KeepsHeldLocks);
 
-        var (loss, writer) = (cluster.Epochs.Newest.Generation.LastLoss, new WireWriter());
+        var loss = decided with { KeepsHeldLocks = keepsHeldLocks };
+        var writer = new WireWriter();
         ZoneLoss.Write(loss, writer);
         var reader = new WireReader(writer.WrittenMemory);
         Assert.Equal(form, writer.WrittenSpan[0]);

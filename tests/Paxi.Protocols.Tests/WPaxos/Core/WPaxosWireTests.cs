@@ -263,7 +263,6 @@ public sealed class WPaxosWireTests : IDisposable
             new NoQuorum(s_from, HearsYou: true),
             new PartialHeartbeat(new PeerHeartbeat(s_from, 3, ulong.MaxValue), new(5)),
             new HeartbeatDeferred(s_from, uint.MaxValue),
-            new PlacementSupported(s_from, WantsReply: true),
             new LevelSupported(s_from, 5),
             new HistoryRequest(s_from, 3, 9),
             new HistoryPage(s_from, 3, 9, [new(9, 3, new byte[] { 1, 2 })], new byte[] { 4 }),

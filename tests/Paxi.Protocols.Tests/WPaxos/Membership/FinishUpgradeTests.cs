@@ -15,7 +15,7 @@ public sealed class FinishUpgradeTests : IDisposable
     private static readonly ReplicaId s_spare = new(4, 1);
 
     private static readonly ClusterOptions s_upgraded =
-        new() { Zones = 3, Nodes = 1, SpareZones = 1, Settings = "grid.fz = 1", StartsAtLevelZero = true };
+        new() { Zones = 3, Nodes = 1, SpareZones = 1, Settings = "grid.fz = 1", StoredLevel = Epoch.LowestLevel };
 
     private SimulatedCluster _cluster = null!;
 
@@ -29,9 +29,9 @@ public sealed class FinishUpgradeTests : IDisposable
 
     [Theory]
     [InlineData("wpaxos", false, Epoch.HighestLevel)]
-    [InlineData("wpaxos", true, 0)]
+    [InlineData("wpaxos", true, Epoch.LowestLevel)]
     [InlineData("paxos", false, Epoch.HighestLevel)]
-    [InlineData("raft", true, 0)]
+    [InlineData("raft", true, Epoch.LowestLevel)]
     [InlineData("kpaxos", false, 0)]
     public void A_new_cluster_has_the_level_that_all_voters_support(string algorithm, bool isMixed, int level)
     {
@@ -62,7 +62,7 @@ public sealed class FinishUpgradeTests : IDisposable
         Start(s_upgraded);
         _cluster.ClientAt("2.1").Execute(new Set("k", "v"));
         Pass(25);
-        Assert.Equal(0, Level);
+        Assert.Equal(Epoch.LowestLevel, Level);
 
         Assert.Null(Finish().Error);
         _cluster.Nodes.Take(3).ToList().ForEach(static node => node.Restart());
@@ -89,7 +89,7 @@ public sealed class FinishUpgradeTests : IDisposable
         _cluster.NotUpgraded.Clear();
         _cluster.Node(s_last).Restart();
         Pass(12);
-        Assert.Equal(0, Level);
+        Assert.Equal(Epoch.LowestLevel, Level);
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class FinishUpgradeTests : IDisposable
     [InlineData(false)]
     public void An_earlier_release_gets_a_vote_only_before_the_upgrade_is_finished(bool isFinished)
     {
-        Start(s_upgraded with { StartsAtLevelZero = !isFinished }, "wpaxos", s_spare);
+        Start(s_upgraded with { StoredLevel = isFinished ? null : Epoch.LowestLevel }, "wpaxos", s_spare);
         if (isFinished)
         {
             AssertRefused("the earlier release on 4.1", Join());

@@ -133,23 +133,6 @@ public sealed class PlacementTests
         Assert.NotNull(cluster.Epochs.Newest.Placement);
     }
 
-    /// <summary>da70e9b6 proposes no first placement without this answer of every voter.</summary>
-    [Fact]
-    public void A_voter_confirms_that_it_supports_placements()
-    {
-        using var cluster = Regions.Start(WPaxosProtocol.WPaxos);
-        var (asker, voter) = (cluster.Replicas[0], cluster.Replicas[1]);
-        var link = cluster.Network.Link(voter.ToString(), asker.ToString());
-        link.IsHeld = true;
-
-        cluster.Node(voter).System.ActorSystem.ActorSelection("/user/replica/epochs")
-            .Tell(new PlacementSupported(asker, WantsReply: true));
-        cluster.World.Advance(TimeSpan.FromMilliseconds(100));
-
-        var sent = link.Held.OfType<Envelope>().SelectMany(static held => held.Messages).OfType<PlacementSupported>();
-        Assert.Equal(new PlacementSupported(voter, WantsReply: false), Assert.Single(sent));
-    }
-
     [Fact]
     public void Requests_without_a_quorum_leave_room_for_the_own_prefix()
     {

@@ -94,18 +94,9 @@ public sealed class CountdownTests
         AssertExpiry(store, sentAt + TimeToLive);
     }
 
-    [Fact]
-    public void Nothing_is_saved_until_the_upgrade_is_finished()
+    private static StoreCluster Start(out double sentAt)
     {
-        using var store = Start(out _, Levels.TwoPhase);
-        store.Advance(3);
-
-        Assert.All(store.Cluster.Nodes, static node => Assert.Equal(0, node.Disk.Count(CountdownJournal.Table)));
-    }
-
-    private static StoreCluster Start(out double sentAt, int level = Levels.OneRound)
-    {
-        var options = new ClusterOptions { Zones = 3, Nodes = 1, Settings = "grid.fz = 1", SupportedLevel = level };
+        var options = new ClusterOptions { Zones = 3, Nodes = 1, Settings = "grid.fz = 1" };
         var store = new StoreCluster("wpaxos", options);
         store.Do<PutResult>(new Actors.Store.Put("other", default));
         sentAt = store.Now;

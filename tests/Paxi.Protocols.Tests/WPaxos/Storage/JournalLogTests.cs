@@ -57,19 +57,17 @@ public sealed class JournalLogTests
         Assert.Contains(error, failure.Message, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(5, false)]
-    [InlineData(6, true)]
-    public void Only_level_6_has_the_logs_and_they_replace_the_records_of_each_write(int level, bool hasLogs)
+    [Fact]
+    public void The_logs_replace_the_records_of_each_write()
     {
-        using var cluster = Start(new() { IsNew = true, SupportedLevel = level }, "");
+        using var cluster = Start(new() { IsNew = true }, "");
         Write(cluster, 20);
         Pass(cluster, 1);
 
         var disk = cluster.Node("1.1").Disk;
-        Assert.Equal(hasLogs, disk.Count(JournalLogs.VoteLogTable) > 0);
-        Assert.Equal(hasLogs, disk.Count(JournalLogs.ExecutedLogTable) > 0);
-        Assert.Equal(hasLogs, disk.Count(WPaxosJournal.VoteTable) == 0);
+        Assert.NotEqual(0, disk.Count(JournalLogs.VoteLogTable));
+        Assert.NotEqual(0, disk.Count(JournalLogs.ExecutedLogTable));
+        Assert.Equal(0, disk.Count(WPaxosJournal.VoteTable));
     }
 
     [Fact]
@@ -191,7 +189,7 @@ public sealed class JournalLogTests
         for (var commits = 0; commits <= 16; commits++)
         {
             _acknowledged.Clear();
-            using var cluster = Start(new() { StartsAtLevelZero = true }, ShortLogs);
+            using var cluster = Start(new() { StoredLevel = Epoch.LowestLevel }, ShortLogs);
             Write(cluster, 12);
             Pass(cluster, 1);
             cluster.World.Adopt();
@@ -203,7 +201,7 @@ public sealed class JournalLogTests
             levels.Add(cluster.Epochs.Newest.Level);
         }
 
-        Assert.Equal([0, Epoch.HighestLevel], levels.Order());
+        Assert.Equal([Epoch.LowestLevel, Epoch.HighestLevel], levels.Order());
     }
 
     private static SimulatedCluster Start(ClusterOptions options, string settings)

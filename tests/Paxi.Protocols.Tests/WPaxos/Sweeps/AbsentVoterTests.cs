@@ -227,16 +227,6 @@ public sealed class AbsentVoterTests : SweepScenario
     }
 
     [Fact]
-    public void An_upgraded_cluster_does_not_begin_a_new_format_by_sweeping()
-    {
-        Start(notUpgraded: ReplicaId.Parse("3.1"));
-        Bury("k");
-        Pass(5);
-        Assert.Equal(1, Cluster.Epochs.Newest.Number);
-        Assert.Equal("`paxi upgrade finish`", StatusOf("1.1").Find(WPaxosRoles.Sweeper, "blocked_by"));
-    }
-
-    [Fact]
     public void A_vote_that_is_copied_after_the_freeze_does_not_outlast_the_erasure()
     {
         Start(bug: new("probe", "", "") { Checks = [], Plants = WPaxosBugs.Acceptor(Seams.Hands(AdoptsWhenSealed)) });
@@ -292,17 +282,5 @@ public sealed class AbsentVoterTests : SweepScenario
         Cluster.Tell(Cluster.Replicas[0], new RemoveLostZone(3, TimeSpan.FromSeconds(1)), answers.Add);
         Until(() => client.Execute(new Delete($"{names++}")) is not null && answers.Count > 0);
         Assert.Null(Assert.IsType<ChangeEnded>(answers[0]).Error);
-    }
-
-    [Fact]
-    public void Below_level_5_a_sweep_needs_every_voter()
-    {
-        Start($"{Eager}, {FarRule}", notUpgraded: ReplicaId.Parse("3.1"));
-        BuryAndSweep("first");
-        Assert.Equal((0, 0), (Cluster.Epochs.Newest.Level, Records("1.1", HistoryTable)));
-        Isolate("3.1");
-        Bury("second");
-        Pass(10);
-        Assert.Equal(1, Sweeps);
     }
 }

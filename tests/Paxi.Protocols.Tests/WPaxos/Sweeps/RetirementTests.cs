@@ -219,14 +219,6 @@ public sealed class RetirementTests(ITestOutputHelper output) : SweepScenario
     }
 
     [Fact]
-    public void Nothing_is_retired_before_epochs_store_the_id_of_a_sweep()
-    {
-        Start(Hasty, notUpgraded: new(3, 1));
-        WriteAsNewClients(8);
-        Assert.Equal(0, Sweeps);
-    }
-
-    [Fact]
     public void Nothing_is_retired_while_a_voter_lacks_the_feature_level()
     {
         Start($"{Hasty}, store.revisions = off");

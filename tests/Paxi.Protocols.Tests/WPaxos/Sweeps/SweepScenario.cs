@@ -42,7 +42,7 @@ public abstract class SweepScenario : IDisposable
     }
 
     private protected void Start(
-        string settings = Eager, PlantedBug? bug = null, ReplicaId? notUpgraded = null, int nodes = 1,
+        string settings = Eager, PlantedBug? bug = null, int nodes = 1,
         int level = Epoch.HighestLevel)
     {
         var protocol = new PlantedProtocol(new PlantedBug("lossy", "", "")
@@ -63,7 +63,6 @@ public abstract class SweepScenario : IDisposable
             SupportedLevel = level,
             Settings = $"grid.fz = 1, {settings}",
         });
-        Cluster.NotUpgraded.UnionWith(Cluster.Replicas.Where(id => id == notUpgraded));
         Cluster.Start();
         Pass(2);
 

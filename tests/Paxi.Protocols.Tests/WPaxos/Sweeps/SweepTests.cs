@@ -99,15 +99,12 @@ public sealed class SweepTests : SweepScenario
     }
 
     /// <summary>If a quorum erased the key, the third voter's state would overwrite its new log.</summary>
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_voter_that_is_old_or_objects_prevents_sweeps_and_a_full_store_names_it(bool isOld)
+    [Fact]
+    public void A_voter_that_objects_prevents_sweeps_and_a_full_store_names_it()
     {
-        Start($"store.quota = 8k, sessions.result-retention = 1s, {FarRule}", notUpgraded: isOld ? new(3, 1) : null);
-        IsLost = (from, to, message) => isOld && message is SweepStep && (from == "3.1" || to == "3.1");
+        Start($"store.quota = 8k, sessions.result-retention = 1s, {FarRule}");
         Cluster.OwnSettings[Cluster.Replicas[2]] = Akka.Configuration.ConfigurationFactory
-            .ParseString($"store.reclaim = {(isOld ? "on" : "off")}").WithFallback(Cluster.Settings);
+            .ParseString("store.reclaim = off").WithFallback(Cluster.Settings);
         Cluster.Node("3.1").Restart();
         for (var name = 0; name < 40; name++)
         {
@@ -119,7 +116,6 @@ public sealed class SweepTests : SweepScenario
         Assert.Matches(@"store is full.*reclaiming deleted keys waits for \W?3\.1\W? \(down", refused.Error);
         Assert.Equal(1, Cluster.Epochs.Newest.Number);
 
-        Heal();
         Cluster.OwnSettings.Clear();
         Cluster.Node("3.1").Restart();
         Until(() => Sweeps == 1);

@@ -207,12 +207,6 @@ internal sealed class PeersCatchUp
             return false;
         }
 
-        // Only from level 5 on may a replica rely on its peers to keep their recent slots across epochs.
-        if (context.Epoch.Level <= 0)
-        {
-            return false;
-        }
-
         // A voter that has skipped an epoch or is still fetching has missed more than the recent slots.
         return context.Epoch.Number == lastEpoch + 1
             && context.KeptFromLastEpoch<TableKnown>(nameof(TableKnown)) is { IsFetching: false };

@@ -28,8 +28,8 @@ internal sealed class VoteLog(ReplicaContext context, WPaxosOptions options, Acc
     public bool IsFull => _bytes > 0 && _bytes >= options.SnapshotEveryBytes / ThresholdDivisor;
 
     /// <summary>A cut may write the whole log again in one commit, so a disk with little room gets no log.</summary>
-    public bool Takes(Proposal proposal) => JournalLayout.HasLogs(context.Epoch) && proposal.Size <= MaxVoteBytes
-        && context.DiskBudget.Fits(options.SnapshotEveryBytes);
+    public bool Takes(Proposal proposal) =>
+        proposal.Size <= MaxVoteBytes && context.DiskBudget.Fits(options.SnapshotEveryBytes);
 
     public void Add(Proposal proposal)
     {

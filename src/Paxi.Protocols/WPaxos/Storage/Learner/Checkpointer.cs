@@ -81,11 +81,9 @@ internal sealed class Checkpointer(
     /// <summary>Estimates the size of the dirty states from the commands that have changed them.</summary>
     public long DirtyBytes { get; private set; }
 
-    private bool MayLog => _hasRoomForLog && JournalLayout.HasLogs(context.Epoch);
-
     public void OnExecuted(Proposal proposal, TimeSpan now)
     {
-        if (!MayLog)
+        if (!_hasRoomForLog)
         {
             OnUnlogged(proposal.Place, proposal.Size, now);
         }
@@ -113,7 +111,7 @@ internal sealed class Checkpointer(
     /// </summary>
     public void OnResultsExpired(ObjectKey key, TimeSpan now)
     {
-        if (MayLog && !_table.IsDirty(key))
+        if (_hasRoomForLog && !_table.IsDirty(key))
         {
             log.MarkBehind(key, now);
             return;

@@ -71,8 +71,8 @@ internal sealed class CountdownJournal(ReplicaContext context, IActorRef self)
 
     public void SaveIfDue(TimeSpan now)
     {
-        if (_isWriting || now < _dueAt || !JournalLayout.HasCountdowns(context.Epoch)
-            || _deadlines is not { NeedsSaving: true } || context.DiskBudget.FindShortage(0) is not null)
+        if (_isWriting || now < _dueAt || _deadlines is not { NeedsSaving: true }
+            || context.DiskBudget.FindShortage(0) is not null)
         {
             return;
         }

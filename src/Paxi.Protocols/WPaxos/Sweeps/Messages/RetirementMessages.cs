@@ -64,7 +64,7 @@ internal sealed record RetireSessions(IReadOnlyList<KeyValuePair<ulong, long>> S
         SweepStamp.Of(context.Epoch.Generation) is not null || context.AllowsSessionTrims;
 }
 
-/// <summary>Driver → participant: a step with its <see cref="SweepStep.Retired"/>, from feature level 5 on.</summary>
+/// <summary>Driver → participant: a step with its <see cref="SweepStep.Retired"/>.</summary>
 internal sealed record RetiringStep(SweepStep Step, VoteSet Absent) : IWireMessage, ISweepMessage
 {
     public int SizeHint => Step.SizeHint + 16 + (WPaxosWire.MaxSessionBytes * Step.Retired.Count);

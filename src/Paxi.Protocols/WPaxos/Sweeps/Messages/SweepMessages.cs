@@ -27,8 +27,7 @@ namespace Paxi.Protocols.WPaxos;
 //
 // The participants are the voters that join in time, and each later step needs all of them. They must be a majority,
 // and they erase only keys for which they include quorums of both phases. A sweep has at most DeadKeysKnown.MaxKeys
-// keys, all in step 1. While Epoch.Level is below 5, a voter cannot apply a sweep that it has missed, so all must
-// take part.
+// keys, all in step 1.
 //
 // A voter freezes a key only if it has executed exactly the driver's last slot, has no later vote, and knows no
 // unfinished transaction that names the key. Such a transaction could not be resolved without the key's log, and it is
@@ -90,7 +89,7 @@ internal enum SweepObjection
     CatchingUp,
 }
 
-/// <summary>A voter's refusal to join. It is sent only from level 5 on.</summary>
+/// <summary>A voter's refusal to join.</summary>
 internal sealed record SweepRefused(ReplicaId From, ulong Sweep, SweepObjection Objection)
     : IWireMessage, ISweepMessage;
 

@@ -44,11 +44,6 @@ internal sealed class SweepConditions(
                 return "a restore into a cluster with grid.rows = off";
             }
 
-            if (!context.Epoch.HasPlacement && context.Epoch.Level == 0)
-            {
-                return "`paxi upgrade finish`";
-            }
-
             if (context.Epoch.IsJoint)
             {
                 return $"the end of the membership change to {string.Join(", ", context.Epoch.Voters)}";

@@ -8,21 +8,11 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>Decides which voters must take part in a sweep, which erases dead keys (SweepMessages.cs).</summary>
 internal static class SweepQuorums
 {
-    /// <summary>From this level on, every voter can apply sweeps that it has missed.</summary>
-    private const int AbsenceLevel = 5;
-
-    public static bool AllowsAbsence(Epoch epoch) => epoch.Level >= AbsenceLevel;
-
     public static bool MaySweep(ReplicaContext context, VoteSet voters)
     {
         if (voters.Count == context.Members.Length)
         {
             return true;
-        }
-
-        if (!AllowsAbsence(context.Epoch))
-        {
-            return false;
         }
 
         // A sweep takes effect through a new epoch, which only a majority can decide.

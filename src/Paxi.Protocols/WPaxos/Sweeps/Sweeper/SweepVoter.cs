@@ -45,7 +45,7 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
     {
         Number = context.Epoch.Generation.Number + 1,
         SweptEpoch = context.Epoch.Number + 1,
-        SweepId = SweepQuorums.AllowsAbsence(context.Epoch) ? id : 0,
+        SweepId = id,
     };
 
     /// <summary>Joins the sweep whose first step this is.</summary>

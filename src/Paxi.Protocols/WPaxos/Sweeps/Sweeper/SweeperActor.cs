@@ -275,12 +275,6 @@ internal sealed class SweeperActor : RoleActor
     /// <summary>The learner repeats its request at long intervals, so this needs no backoff.</summary>
     private void OnIdleSessions(RetireSessions idle)
     {
-        // At level 0, an epoch does not store the ID of its sweep.
-        if (!SweepQuorums.AllowsAbsence(_context.Epoch))
-        {
-            return;
-        }
-
         var retired = _sessions.SelectForSweep(idle.Sessions, _options.Sessions.MaxSessions, _pace.AllowanceAt(Now));
         if (retired.Count > 0 && RetireSessions.IsEnabled(_context) && _state is Idle && _conditions.MayDrive(Now))
         {
@@ -357,8 +351,7 @@ internal sealed class SweeperActor : RoleActor
             voter.Next.SweptEpoch, absent.IsEmpty ? "" : $", without {_context.Quorums.Show(absent)}");
         _context.Observer.Sweeps(_context.Self, voter.Next.SweptEpoch, keys);
 
-        // At level 0, an epoch stores a generation only with a placement. The default placement has the configured
-        // quorums, unless a variant has its own. Such a variant sweeps only at a higher level (SweepConditions.cs).
+        // The first sweep also gives the cluster a placement with the configured quorums, unless a variant has its own.
         var grid = _options.HasOwnQuorums
             ? null
             : new Placement(_options.ZoneFaults, _options.NodeFaults < 0 ? null : _options.NodeFaults, []);
@@ -425,7 +418,7 @@ internal sealed class SweeperActor : RoleActor
             _state = new Following(SweepVoter.Join(_context, Self, first, Now));
             ScheduleTick();
         }
-        else if (SweepQuorums.AllowsAbsence(_context.Epoch))
+        else
         {
             _context.Links.Send(first.From, new SweepRefused(_context.Self, first.Sweep, objection));
         }
