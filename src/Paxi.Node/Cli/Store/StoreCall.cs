@@ -71,8 +71,9 @@ internal sealed class StoreCall
             JsonLine.WriteValue(json, "value", entry.Value);
         }
 
-        json.WriteNumber("create_revision", entry.CreateRevision);
-        json.WriteNumber("mod_revision", entry.ModRevision);
+        // A key without revisions shows 0, as it is stored. No command takes these numbers as a condition.
+        json.WriteNumber("create_revision", Math.Max(entry.CreateRevision, 0));
+        json.WriteNumber("mod_revision", Math.Max(entry.ModRevision, 0));
         json.WriteNumber("version", entry.Version);
         json.WriteString("lease", entry.Lease == 0 ? null : LeaseText.Show(entry.Lease));
     }
