@@ -37,6 +37,11 @@ internal sealed class ObjectSessions(int maxSessions)
     /// <summary>Unknown sessions below this ID may have been evicted.</summary>
     public ulong Floor { get; private set; }
 
+    /// <summary>
+    /// The lowest ID with which a new session stays open. In a full object, one below all others would evict itself.
+    /// </summary>
+    public ulong MinNewId => _sessions.Count < maxSessions ? Floor : _sessions[0].Id + 1;
+
     /// <inheritdoc cref="ObjectStates.TrimmedIn"/>
     public long TrimmedIn { get; private set; }
 

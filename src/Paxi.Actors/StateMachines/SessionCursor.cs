@@ -25,7 +25,7 @@ internal sealed class SessionCursor(SessionsByObject table, WireWriter writer)
     public Session? Current { get; private set; }
 
     /// <summary>The lowest ID that a new session of the object may have.</summary>
-    public ulong MinSessionId => _large?.Floor ?? _place.Floor;
+    public ulong MinSessionId => _large?.MinNewId ?? _place.Floor;
 
     /// <param name="lowest">The client's lowest outstanding sequence number. Earlier results are dropped.</param>
     public void Open(ObjectKey key, ulong id, long lowest)

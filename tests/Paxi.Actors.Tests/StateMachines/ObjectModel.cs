@@ -112,7 +112,8 @@ internal sealed class ObjectModel(SessionLimits limits, int maxResultBytes)
 
         if (session is null)
         {
-            return (CommandStatus.SessionExpired, BitConverter.GetBytes(known.Floor));
+            var lowestNewId = known.ById.Count < limits.MaxSessions ? known.Floor : known.ById.Keys.First() + 1;
+            return (CommandStatus.SessionExpired, BitConverter.GetBytes(lowestNewId));
         }
 
         if (session.Known(command, limits.MaxOutstanding) is { } before)

@@ -198,8 +198,20 @@ public sealed class ObjectStatesPropertyTests
 
         Assert.Equal(CommandStatus.Done, One(states, 10, 1).Status);
         Assert.Equal(CommandStatus.Done, One(states, 5_000, 1).Status);
-        Assert.Equal((CommandStatus.SessionExpired, 11UL), (One(states, 10, 1).Status, One(states, 10, 1).Floor));
+        Assert.Equal((CommandStatus.SessionExpired, 12UL), (One(states, 10, 1).Status, One(states, 10, 1).Floor));
         Assert.Equal(CommandStatus.SessionExpired, One(states, ulong.MaxValue, 1).Status);
+    }
+
+    [Fact]
+    public void A_full_object_reports_an_id_with_which_the_next_session_is_opened()
+    {
+        var states = New(new SessionLimits(MaxSessions: 3));
+        Assert.All([1_000UL, 2_000UL, 3_000UL], id => Assert.Equal(CommandStatus.Done, One(states, id, 1).Status));
+
+        var refused = One(states, 5, 1);
+
+        Assert.Equal(CommandStatus.SessionExpired, refused.Status);
+        Assert.Equal(CommandStatus.Done, One(states, refused.Floor, 1).Status);
     }
 
     /// <summary>Whatever clients do, the state of an object stays within what a frame takes.</summary>
