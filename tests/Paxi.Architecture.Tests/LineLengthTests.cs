@@ -61,8 +61,9 @@ public sealed class LineLengthTests
     [Fact]
     public void Every_line_of_a_new_file_fits_the_limit()
     {
+        var exempt = GitFiles($"ls-tree -z -r --name-only {ExemptCommit}").ToHashSet();
         var files = GitFiles("ls-files -z --cached --others --exclude-standard -- *.cs")
-            .Except(GitFiles($"ls-tree -z -r --name-only {ExemptCommit}"))
+            .Where(file => !PathsInEnclosingFolders(file).Any(exempt.Contains))
             .Where(static file => File.Exists(Path.Combine(Repository, file)));
         AssertFit([.. files]);
     }
@@ -78,6 +79,13 @@ public sealed class LineLengthTests
     {
         var text = template.Replace("{0}", new string('x', filler), StringComparison.Ordinal);
         Assert.Equal(isReported, LongLines(file, text).Any());
+    }
+
+    /// <summary>A file is not new because it has moved into a subfolder.</summary>
+    private static IEnumerable<string> PathsInEnclosingFolders(string file)
+    {
+        var parts = file.Split('/');
+        return Enumerable.Range(1, parts.Length - 1).Select(depth => string.Join('/', [.. parts[..depth], parts[^1]]));
     }
 
     private static void AssertFit(List<string> files)
