@@ -2,9 +2,9 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Tests.Planted;
-using Paxi.Protocols.Tests.Samples;
 using Paxi.TestKit.CommandLine;
 using Paxi.TestKit.Film;
+using SequencerSample;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Authors;

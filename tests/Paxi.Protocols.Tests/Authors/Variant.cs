@@ -6,8 +6,8 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
-using Paxi.Protocols.Tests.Samples;
 using Paxi.TestKit.Simulation;
+using SequencerSample;
 
 namespace Paxi.Protocols.Tests.Authors;
 

@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.TestKit.Simulation;
+using RegisterSample;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;

@@ -13,7 +13,8 @@ public sealed partial class DocumentTests
     {
         var root = Root();
         var folder = Path.Combine(root, "tests", "Paxi.Protocols.Tests", "Samples");
-        var sources = Directory.GetFiles(folder, "*.cs").Append(Path.Combine(root, "samples", "CasPaxos", "CasPaxos.cs"))
+        var sources = Directory.GetDirectories(Path.Combine(root, "samples")).Append(folder)
+            .SelectMany(static sample => Directory.GetFiles(sample, "*.cs"))
             .Select(file => Normalize(File.ReadAllText(file))).ToArray();
         var blocks = CodeBlock().Matches(File.ReadAllText(Path.Combine(root, "docs", page))).Select(match => match.Groups[1].Value).ToArray();
         Assert.True(blocks.Length >= 8, $"{blocks.Length} blocks of code");

@@ -1,3 +1,4 @@
+using GraphSample;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
 using Xunit;

@@ -1,6 +1,7 @@
 using Paxi.TestKit.Linearizability;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
+using RegisterSample;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;

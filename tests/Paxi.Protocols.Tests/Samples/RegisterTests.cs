@@ -1,5 +1,6 @@
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
+using RegisterSample;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;

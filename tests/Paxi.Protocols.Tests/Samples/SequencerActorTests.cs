@@ -1,6 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Tests.Paxos;
+using SequencerSample;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;

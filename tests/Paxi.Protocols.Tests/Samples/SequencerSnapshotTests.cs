@@ -1,6 +1,7 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Logs;
 using Paxi.TestKit.Simulation;
+using SequencerSample;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;

@@ -1,6 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.TestKit.Simulation;
 using Paxi.Tests;
+using SequencerSample;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Samples;

@@ -1,4 +1,4 @@
-using Paxi.Protocols.Tests.Samples;
+using GraphSample;
 using Paxi.TestKit.Transcripts;
 using Xunit;
 

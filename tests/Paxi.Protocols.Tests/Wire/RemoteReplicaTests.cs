@@ -5,6 +5,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
+using GraphSample;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
@@ -14,7 +15,7 @@ using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
-using Paxi.Protocols.Tests.Samples;
+using RegisterSample;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Wire;

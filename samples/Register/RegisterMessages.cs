@@ -3,9 +3,10 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace RegisterSample;
 
-// The register: each object is a register of its own, and any replica serves. Nobody leads, and nothing is ordered: of two versions the greater one counts.
+// The register: each object is a register of its own, and any replica serves. Nobody leads, and nothing is ordered: of
+// two versions the greater one counts.
 //
 //   Client        Any replica              All replicas
 //     | write ------> | Ask ----------------> |
@@ -16,8 +17,9 @@ namespace Paxi.Protocols.Tests.Samples;
 //     |               | <------------- Stored |    a majority
 //     | <------- done |                       |
 //
-// The client has the version, so whichever replica it asks next stores the same one: a write that is sent again is the same write. A read asks as well, and answers by the
-// greatest version when a majority has that; else it stores it first, so that no later read can find less.
+// The client has the version, so whichever replica it asks next stores the same one: a write that is sent again is the
+// same write. A read asks as well, and answers by the greatest version when a majority has that; else it stores it
+// first, so that no later read can find less.
 
 /// <summary>To all: which versions do you have?</summary>
 public sealed record Ask(ReplicaId From, long Round, IReadOnlyList<ObjectKey> Objects) : IWireMessage;
@@ -41,10 +43,13 @@ public sealed record Stored(ReplicaId From, long Round) : IWireMessage;
 /// <param name="Write">Empty for an object that was never written.</param>
 public readonly record struct Register(ObjectKey Object, RegisterVersion Version, ReadOnlyMemory<byte> Write)
 {
-    public static int SizeOf(IReadOnlyList<Register> registers) => 32 + registers.Sum(static register => 40 + register.Object.Length + register.Write.Length);
+    public static int SizeOf(IReadOnlyList<Register> registers) =>
+        32 + registers.Sum(static register => 40 + register.Object.Length + register.Write.Length);
 
     public static Register Read(ref WireReader reader) => new(
-        new ObjectKey(reader.Bytes().ToArray()), new RegisterVersion(reader.VarInt(), new UInt128(reader.UInt64(), reader.UInt64())), reader.Bytes().ToArray());
+        new ObjectKey(reader.Bytes().ToArray()),
+        new RegisterVersion(reader.VarInt(), new UInt128(reader.UInt64(), reader.UInt64())),
+        reader.Bytes().ToArray());
 
     public void WriteTo(WireWriter writer)
     {

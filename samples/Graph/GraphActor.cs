@@ -10,9 +10,12 @@ using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace GraphSample;
 
-/// <summary>The role of <see cref="GraphProtocol"/>: it proposes for its clients, keeps what all propose, and executes what is committed.</summary>
+/// <summary>
+/// The role of <see cref="GraphProtocol"/>: it proposes for its clients, keeps what all propose, and executes what is
+/// committed.
+/// </summary>
 internal sealed class GraphActor : UntypedActor, IWithTimers
 {
     private const byte Table = 4;
@@ -35,7 +38,8 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
     private readonly HashSet<Instance> _asked = [];
     private ObjectStates _states;
 
-    // For each member, in their order: its last instance that is known here, and the last one that was executed, with all before it.
+    // For each member, in their order: its last instance that is known here, and the last one that was executed, with
+    // all before it.
     private readonly long[] _known;
     private long[] _executed;
 
@@ -50,7 +54,8 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(ReplicaContext context, GraphBug bug) => Akka.Actor.Props.Create(() => new GraphActor(context, bug));
+    public static Props Props(ReplicaContext context, GraphBug bug) =>
+        Akka.Actor.Props.Create(() => new GraphActor(context, bug));
 
     protected override void PreStart()
     {
@@ -100,7 +105,8 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
                 _rounds.Repeat();
                 break;
             case StatusQuery:
-                Sender.Tell(new RoleStatus(GraphProtocol.Role, [new("executed", _executed.Sum().ToString(CultureInfo.InvariantCulture))]));
+                Sender.Tell(new RoleStatus(GraphProtocol.Role,
+                    [new("executed", _executed.Sum().ToString(CultureInfo.InvariantCulture))]));
                 break;
             default:
                 Unhandled(message);
@@ -137,7 +143,10 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
         }
 
         var number = _rounds.Next();
-        var round = new Keeping(new Keep(_context.Self, number, vertex)) { Answered = VoteSet.Empty.With(_context.Quorums.IndexOf(_context.Self)) };
+        var round = new Keeping(new Keep(_context.Self, number, vertex))
+        {
+            Answered = VoteSet.Empty.With(_context.Quorums.IndexOf(_context.Self)),
+        };
         _rounds.Begin(round);
         Advance(round);
     }
@@ -176,11 +185,13 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
         if (isNew)
         {
             // From now on it is seen by what conflicts with it.
-            Add(vertex with { After = Indexes.Join(vertex.After, FindConflicts(vertex.Instance, vertex.Batch)), IsCommitted = false });
+            var after = Indexes.Join(vertex.After, FindConflicts(vertex.Instance, vertex.Batch));
+            Add(vertex with { After = after, IsCommitted = false });
         }
 
         // Behind all that was written before, also when there is nothing to write.
-        _context.Journal.Tell(new Persist(vertex.IsCommitted ? [Put(vertex)] : isNew ? [Put(_vertices[vertex.Instance])] : [], keep));
+        _context.Journal.Tell(
+            new Persist(vertex.IsCommitted ? [Put(vertex)] : isNew ? [Put(_vertices[vertex.Instance])] : [], keep));
     }
 
     private void OnKept(Keep keep)
@@ -194,7 +205,8 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
         }
         else
         {
-            _context.Observer.Accepted(_context.Self, vertex.Instance, Ballot.Zero, vertex.Batch, Ranges(_vertices[vertex.Instance].After));
+            _context.Observer.Accepted(
+                _context.Self, vertex.Instance, Ballot.Zero, vertex.Batch, Ranges(_vertices[vertex.Instance].After));
         }
 
         _context.Links.Send(keep.From, new Kept(_context.Self, keep.Round, _vertices[vertex.Instance].After));
@@ -225,7 +237,9 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
         for (var member = 0; member < after.Length; member++)
         {
             var index = _known[member];
-            while (index > after[member] && !(_vertices.TryGetValue(new Instance(_context.Members[member], index), out var other) && Conflicts(other, batch)))
+            while (index > after[member]
+                && !(_vertices.TryGetValue(new Instance(_context.Members[member], index), out var other)
+                && Conflicts(other, batch)))
             {
                 index--;
             }
@@ -251,7 +265,8 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
                 {
                     while (right.NextCommand())
                     {
-                        if (!left.Body.IsEmpty && !right.Body.IsEmpty && _machine.Conflicts(left.Body.Span, right.Body.Span))
+                        if (!left.Body.IsEmpty && !right.Body.IsEmpty
+                            && _machine.Conflicts(left.Body.Span, right.Body.Span))
                         {
                             return true;
                         }
@@ -263,7 +278,11 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
         return false;
     }
 
-    private InstanceRange[] Ranges(IReadOnlyList<long> after) => [.. _context.Members.Select((owner, member) => new InstanceRange(owner, 1, after[member])).Where(static range => range.Last > 0)];
+    private InstanceRange[] Ranges(IReadOnlyList<long> after) =>
+    [
+        .. _context.Members.Select((owner, member) => new InstanceRange(owner, 1, after[member]))
+            .Where(static range => range.Last > 0),
+    ];
 
     // Execution.
 
@@ -278,7 +297,10 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>All that the instance depends on, directly or not, with what was executed; null when some of it is not committed yet.</summary>
+    /// <summary>
+    /// All that the instance depends on, directly or not, with what was executed; null when some of it is not committed
+    /// yet.
+    /// </summary>
     private long[]? Reach(Instance instance)
     {
         var (seen, reach) = ((long[])_executed.Clone(), (long[])_executed.Clone());
@@ -292,7 +314,8 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
                 continue;
             }
 
-            if (!_vertices.TryGetValue(new Instance(_context.Members[member], ++seen[member]), out var vertex) || !vertex.IsCommitted)
+            if (!_vertices.TryGetValue(new Instance(_context.Members[member], ++seen[member]), out var vertex)
+                || !vertex.IsCommitted)
             {
                 return null;
             }
@@ -304,7 +327,10 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
         return reach;
     }
 
-    /// <summary>Whoever depends on another one reaches more than that; those that reach each other reach as much, and their names decide.</summary>
+    /// <summary>
+    /// Whoever depends on another one reaches more than that; those that reach each other reach as much, and their
+    /// names decide.
+    /// </summary>
     private void Execute(long[] reach)
     {
         var open = new List<(long Size, Instance Instance)>();
@@ -329,19 +355,28 @@ internal sealed class GraphActor : UntypedActor, IWithTimers
         {
             while (reader.NextCommand())
             {
-                _states = _bug == GraphBug.ForgetsSessions ? _context.ObjectStates(_machine, new SessionLimits()) : _states;
-                _states.Execute(ObjectsOf(reader.Body), BatchWriter.Block(reader.Session, reader.Lowest, [(reader.Sequence, reader.Body)]), results);
+                _states = _bug == GraphBug.ForgetsSessions
+                    ? _context.ObjectStates(_machine, new SessionLimits())
+                    : _states;
+                _states.Execute(
+                    ObjectsOf(reader.Body),
+                    BatchWriter.Block(reader.Session, reader.Lowest, [(reader.Sequence, reader.Body)]),
+                    results);
             }
         }
 
         _context.Observer.Executed(_context.Self, vertex.Instance, vertex.Batch);
         if (results is not null)
         {
-            _context.Role(KernelRoles.Gateway).Tell(new Executed(vertex.Instance.Index, Ballot.Zero, vertex.Instance.Index, results.ToBlocks()));
+            _context.Role(KernelRoles.Gateway).Tell(
+                new Executed(vertex.Instance.Index, Ballot.Zero, vertex.Instance.Index, results.ToBlocks()));
         }
     }
 
-    /// <summary>The sessions of the first one tell a command that comes again. One that cannot be read has no objects, and no effect.</summary>
+    /// <summary>
+    /// The sessions of the first one tell a command that comes again. One that cannot be read has no objects, and no
+    /// effect.
+    /// </summary>
     private ObjectKey[] ObjectsOf(ReadOnlyMemory<byte> command)
     {
         var objects = new List<ObjectKey>();

@@ -7,7 +7,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace SequencerSample;
 
 /// <summary>What the framework must know of the protocol; the file of its messages says how it works.</summary>
 public sealed class SequencerProtocol : IProtocol
@@ -20,7 +20,8 @@ public sealed class SequencerProtocol : IProtocol
 
     public ProtocolPromises Promises { get; } = new(Linearizable: true, [ReadMode.Log], Transactions: true);
 
-    public IReadOnlyList<RoleDefinition> Roles { get; } = [new RoleDefinition(Log, SequencerActor.Props), LogRoles.DefineLearner()];
+    public IReadOnlyList<RoleDefinition> Roles { get; } =
+        [new RoleDefinition(Log, SequencerActor.Props), LogRoles.DefineLearner()];
 
     public string ProposerRole => Log;
 
@@ -28,7 +29,8 @@ public sealed class SequencerProtocol : IProtocol
 
     public string ReaderRole => Log;
 
-    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
+        QuorumSystem.Majority(members);
 
     public void RegisterMessages(WireRegistry registry)
     {

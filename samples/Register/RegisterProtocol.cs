@@ -7,7 +7,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace RegisterSample;
 
 /// <summary>What the framework must know of the protocol; the file of its messages says how it works.</summary>
 public sealed class RegisterProtocol(RegisterBug bug = RegisterBug.None) : IProtocol
@@ -20,9 +20,14 @@ public sealed class RegisterProtocol(RegisterBug bug = RegisterBug.None) : IProt
     public string Name => "register";
 
     public ProtocolPromises Promises { get; } =
-        new(Linearizable: true, [ReadMode.Log], Transactions: false) { Order = CommandOrder.None, CompareAndSet = false };
+        new(Linearizable: true, [ReadMode.Log], Transactions: false)
+        {
+            Order = CommandOrder.None,
+            CompareAndSet = false,
+        };
 
-    public IReadOnlyList<RoleDefinition> Roles => [new RoleDefinition(Role, context => RegisterActor.Props(context, bug))];
+    public IReadOnlyList<RoleDefinition> Roles =>
+        [new RoleDefinition(Role, context => RegisterActor.Props(context, bug))];
 
     public string ProposerRole => Role;
 
@@ -30,7 +35,8 @@ public sealed class RegisterProtocol(RegisterBug bug = RegisterBug.None) : IProt
 
     public string ReaderRole => Role;
 
-    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
+        QuorumSystem.Majority(members);
 
     public void RegisterMessages(WireRegistry registry)
     {
@@ -44,13 +50,16 @@ public sealed class RegisterProtocol(RegisterBug bug = RegisterBug.None) : IProt
                     writer.Bytes(key.Span);
                 }
             },
-            static (ref WireReader reader, ReplicaId from) => new Ask(from, reader.VarInt(), ReadAll(ref reader, ObjectBytes, static (ref WireReader input) => new ObjectKey(input.Bytes().ToArray()))));
+            static (ref WireReader reader, ReplicaId from) => new Ask(from, reader.VarInt(), ReadAll(
+                ref reader, ObjectBytes, static (ref WireReader input) => new ObjectKey(input.Bytes().ToArray()))));
         registry.Register<Answer>(33, Role,
             static (answer, writer) => Write(answer.Round, answer.Registers, writer),
-            static (ref WireReader reader, ReplicaId from) => new Answer(from, reader.VarInt(), ReadAll(ref reader, RegisterBytes, Register.Read)));
+            static (ref WireReader reader, ReplicaId from) =>
+                new Answer(from, reader.VarInt(), ReadAll(ref reader, RegisterBytes, Register.Read)));
         registry.Register<Store>(34, Role,
             static (store, writer) => Write(store.Round, store.Registers, writer),
-            static (ref WireReader reader, ReplicaId from) => new Store(from, reader.VarInt(), ReadAll(ref reader, RegisterBytes, Register.Read)));
+            static (ref WireReader reader, ReplicaId from) =>
+                new Store(from, reader.VarInt(), ReadAll(ref reader, RegisterBytes, Register.Read)));
         registry.Register<Stored>(35, Role,
             static (stored, writer) => writer.VarInt(stored.Round),
             static (ref WireReader reader, ReplicaId from) => new Stored(from, reader.VarInt()));

@@ -3,9 +3,10 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace GraphSample;
 
-// The graph: each replica proposes what its clients ask, and nobody leads. What does not conflict needs no order; of two batches that conflict one depends on the other.
+// The graph: each replica proposes what its clients ask, and nobody leads. What does not conflict needs no order; of
+// two batches that conflict one depends on the other.
 //
 //   Client      Owner                      All replicas
 //     | -------> |                            |
@@ -16,12 +17,14 @@ namespace Paxi.Protocols.Tests.Samples;
 //     |          | Keep, committed ---------> | sync, execute
 //     | <------- | executes                   |
 //
-// Two majorities have a replica in common, and that one saw one of two conflicting batches first: the other one depends on it. They may depend on each other,
-// too; then their names decide. Only the owner ever commits a batch, from its own disk, so nobody can commit it otherwise. The price: what depends on an owner
-// that is down waits for it.
+// Two majorities have a replica in common, and that one saw one of two conflicting batches first: the other one depends
+// on it. They may depend on each other, too; then their names decide. Only the owner ever commits a batch, from its own
+// disk, so nobody can commit it otherwise. The price: what depends on an owner that is down waits for it.
 
 /// <summary>A batch of commands with its place in the graph.</summary>
-/// <param name="After">What it depends on: for each member, in their order, all of its instances up to this one.</param>
+/// <param name="After">
+/// What it depends on: for each member, in their order, all of its instances up to this one.
+/// </param>
 /// <param name="IsCommitted">That is so for ever.</param>
 public sealed record Vertex(Instance Instance, Batch Batch, IReadOnlyList<long> After, bool IsCommitted)
 {

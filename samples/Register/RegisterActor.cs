@@ -9,9 +9,12 @@ using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace RegisterSample;
 
-/// <summary>The role of <see cref="RegisterProtocol"/>: it keeps the registers of its replica, and asks all replicas for its clients.</summary>
+/// <summary>
+/// The role of <see cref="RegisterProtocol"/>: it keeps the registers of its replica, and asks all replicas for its
+/// clients.
+/// </summary>
 internal sealed class RegisterActor : UntypedActor, IWithTimers
 {
     /// <summary>Commands that may be under way; a client that sends more is told to come back.</summary>
@@ -42,7 +45,8 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(ReplicaContext context, RegisterBug bug) => Akka.Actor.Props.Create(() => new RegisterActor(context, bug));
+    public static Props Props(ReplicaContext context, RegisterBug bug) =>
+        Akka.Actor.Props.Create(() => new RegisterActor(context, bug));
 
     protected override void PreStart() => _registers.Read();
 
@@ -54,7 +58,8 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
                 OnPropose(propose.Batch);
                 break;
             case Ask ask:
-                _context.Links.Send(ask.From, new Answer(_context.Self, ask.Round, [.. ask.Objects.Select(_registers.Find)]));
+                _context.Links.Send(
+                    ask.From, new Answer(_context.Self, ask.Round, [.. ask.Objects.Select(_registers.Find)]));
                 break;
             case Answer answer when _rounds.TryTake<Asking>(answer.Round, answer.From, out var asking):
                 OnAnswer(asking, answer);
@@ -82,7 +87,8 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
 
                 break;
             case StatusQuery:
-                Sender.Tell(new RoleStatus(RegisterProtocol.Role, [new("registers", _registers.Count.ToString(CultureInfo.InvariantCulture))]));
+                Sender.Tell(new RoleStatus(RegisterProtocol.Role,
+                    [new("registers", _registers.Count.ToString(CultureInfo.InvariantCulture))]));
                 break;
             default:
                 Unhandled(message);
@@ -111,7 +117,8 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
             else
             {
                 var number = BinaryPrimitives.ReadInt64LittleEndian(request.Given.Span);
-                storing.Add(new Request(request, key, isRead), new Register(key, new RegisterVersion(number, WriterOf(request)), request.Body));
+                storing.Add(new Request(request, key, isRead),
+                    new Register(key, new RegisterVersion(number, WriterOf(request)), request.Body));
             }
         }
 
@@ -145,7 +152,9 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
             {
                 Choose(request, greatest.Version.Number + 1, storing);
             }
-            else if (greatest.Version.Number == 0 || _context.Quorums.IsPhase2Quorum(holders) || _bug == RegisterBug.DoesNotWriteBack)
+            else if (greatest.Version.Number == 0
+                || _context.Quorums.IsPhase2Quorum(holders)
+                || _bug == RegisterBug.DoesNotWriteBack)
             {
                 AnswerRead(request, greatest);
             }
@@ -163,7 +172,8 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
     {
         if (_bug == RegisterBug.ChoosesTwice)
         {
-            storing.Add(request, new Register(request.Object, new RegisterVersion(number, WriterOf(request.Command)), request.Command.Body));
+            var version = new RegisterVersion(number, WriterOf(request.Command));
+            storing.Add(request, new Register(request.Object, version, request.Command.Body));
             return;
         }
 
@@ -177,7 +187,9 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
         if (requests.All.Count > 0)
         {
             var number = _rounds.Next();
-            _rounds.Begin(new Storing(new Store(_context.Self, number, [.. requests.Greatest.Values.Select(static found => found.Register)]), requests));
+            _rounds.Begin(new Storing(
+                new Store(_context.Self, number, [.. requests.Greatest.Values.Select(static found => found.Register)]),
+                requests));
         }
     }
 
@@ -198,7 +210,8 @@ internal sealed class RegisterActor : UntypedActor, IWithTimers
                 continue;
             }
 
-            _context.Observer.Serves(_context.Self, request.Object.ToString(), greatest[request.Object].Register.Version);
+            _context.Observer.Serves(
+                _context.Self, request.Object.ToString(), greatest[request.Object].Register.Version);
             _objects.TryFind(request.Command.Body, out _, out _);
             _desk.Answer(request.Command, CommandStatus.Done, _objects.Result);
         }

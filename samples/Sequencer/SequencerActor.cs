@@ -8,9 +8,11 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace SequencerSample;
 
-/// <summary>The role of <see cref="SequencerProtocol"/> that keeps the log, and on the first replica gives the slots.</summary>
+/// <summary>
+/// The role of <see cref="SequencerProtocol"/> that keeps the log, and on the first replica gives the slots.
+/// </summary>
 internal sealed class SequencerActor : UntypedActor, IWithTimers
 {
     /// <summary>Slots that may be under way; a client that asks for more is told to come back.</summary>
@@ -44,7 +46,9 @@ internal sealed class SequencerActor : UntypedActor, IWithTimers
 
     public static Props Props(ReplicaContext context) => Akka.Actor.Props.Create(() => new SequencerActor(context));
 
-    /// <summary>What was on disk before the crash is the log; what is decided of it comes with the first messages.</summary>
+    /// <summary>
+    /// What was on disk before the crash is the log; what is decided of it comes with the first messages.
+    /// </summary>
     protected override void PreStart()
     {
         foreach (var entry in _log.Read(_log.Decided + 1, _log.Last, long.MaxValue))
@@ -145,7 +149,9 @@ internal sealed class SequencerActor : UntypedActor, IWithTimers
         return _context.Quorums.IsPhase2Quorum(votes);
     }
 
-    /// <summary>Says what is decided, and sends again what is not: with the log's own catch-up, all loss is repaired here.</summary>
+    /// <summary>
+    /// Says what is decided, and sends again what is not: with the log's own catch-up, all loss is repaired here.
+    /// </summary>
     private void OnTick()
     {
         _context.Links.Broadcast(new Decided(_log.Decided));

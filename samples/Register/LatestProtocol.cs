@@ -6,9 +6,10 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace RegisterSample;
 
-// The latest: registers as those of the other sample, with its messages, but a write asks nobody which versions there are.
+// The latest: registers as those of the other sample, with its messages, but a write asks nobody which versions there
+// are.
 //
 //   Client        Any replica              All replicas
 //     | write ------> | Store --------------> |    later than what this replica knows
@@ -16,11 +17,14 @@ namespace Paxi.Protocols.Tests.Samples;
 //     | <------- done |                       |
 //     |               | Store, all it has --> |    to one after another, again and again
 //
-// So a write costs one round trip less, and may be lost: when others have a later version already, the written one is earlier than that, and nobody ever reads
-// it. What is left is that all replicas come to hold the same, and that no client goes back behind what it has written or read.
+// So a write costs one round trip less, and may be lost: when others have a later version already, the written one is
+// earlier than that, and nobody ever reads it. What is left is that all replicas come to hold the same, and that no
+// client goes back behind what it has written or read.
 
 /// <summary>What the framework must know of it.</summary>
-/// <param name="takesCopies">As <see cref="ProtocolPromises.TakesCopies"/>; it does not, for a copy would be given a version of its own.</param>
+/// <param name="takesCopies">
+/// As <see cref="ProtocolPromises.TakesCopies"/>; it does not, for a copy would be given a version of its own.
+/// </param>
 public sealed class LatestProtocol(LatestBug bug = LatestBug.None, bool takesCopies = false) : IProtocol
 {
     public string Name => "latest";
@@ -34,7 +38,8 @@ public sealed class LatestProtocol(LatestBug bug = LatestBug.None, bool takesCop
         TakesCopies = takesCopies,
     };
 
-    public IReadOnlyList<RoleDefinition> Roles => [new RoleDefinition(RegisterProtocol.Role, context => LatestActor.Props(context, bug))];
+    public IReadOnlyList<RoleDefinition> Roles =>
+        [new RoleDefinition(RegisterProtocol.Role, context => LatestActor.Props(context, bug))];
 
     public string ProposerRole => RegisterProtocol.Role;
 
@@ -42,7 +47,8 @@ public sealed class LatestProtocol(LatestBug bug = LatestBug.None, bool takesCop
 
     public string ReaderRole => RegisterProtocol.Role;
 
-    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
+        QuorumSystem.Majority(members);
 
     public void RegisterMessages(WireRegistry registry) => new RegisterProtocol().RegisterMessages(registry);
 

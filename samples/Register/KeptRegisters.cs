@@ -4,7 +4,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace RegisterSample;
 
 /// <summary>The registers of one replica: of each object the greatest version that it was given.</summary>
 /// <param name="context">Of the role.</param>
@@ -20,7 +20,9 @@ internal sealed class KeptRegisters(ReplicaContext context)
     public int Count => _registers.Count;
 
     /// <summary>Those that are on the disk.</summary>
-    public IEnumerable<Register> All => _registers.Values.Select(static register => register.Kept).Where(static register => register.Version.Number > 0);
+    public IEnumerable<Register> All => _registers.Values
+        .Select(static register => register.Kept)
+        .Where(static register => register.Version.Number > 0);
 
     /// <summary>What the disk has, at a start.</summary>
     public void Read()
@@ -32,10 +34,12 @@ internal sealed class KeptRegisters(ReplicaContext context)
         }
     }
 
-    public Register Find(ObjectKey key) => _registers.TryGetValue(key, out var found) ? found.Kept : new Register(key, default, default);
+    public Register Find(ObjectKey key) =>
+        _registers.TryGetValue(key, out var found) ? found.Kept : new Register(key, default, default);
 
     /// <summary>The greatest version that this replica was given.</summary>
-    public RegisterVersion NewestOf(ObjectKey key) => _registers.TryGetValue(key, out var found) ? found.Newest : default;
+    public RegisterVersion NewestOf(ObjectKey key) =>
+        _registers.TryGetValue(key, out var found) ? found.Newest : default;
 
     /// <summary>It is on the disk. Only now anybody may hear of it.</summary>
     public void Keep(Register register)
@@ -57,7 +61,9 @@ internal sealed class KeptRegisters(ReplicaContext context)
             var (kept, newest) = _registers.GetValueOrDefault(register.Object);
             if (register.Version > newest)
             {
-                _registers[register.Object] = (kept.Version.Number > 0 ? kept : new Register(register.Object, default, default), register.Version);
+                _registers[register.Object] =
+                    (kept.Version.Number > 0 ? kept : new Register(register.Object, default, default),
+                    register.Version);
                 var writer = new WireWriter();
                 register.WriteTo(writer);
                 writes.Add(JournalWrite.Put(Table, register.Object.Bytes, writer.WrittenMemory));

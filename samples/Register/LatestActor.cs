@@ -7,7 +7,7 @@ using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace RegisterSample;
 
 /// <summary>The role of <see cref="LatestProtocol"/>.</summary>
 internal sealed class LatestActor : UntypedActor, IWithTimers
@@ -37,7 +37,8 @@ internal sealed class LatestActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(ReplicaContext context, LatestBug bug) => Akka.Actor.Props.Create(() => new LatestActor(context, bug));
+    public static Props Props(ReplicaContext context, LatestBug bug) =>
+        Akka.Actor.Props.Create(() => new LatestActor(context, bug));
 
     protected override void PreStart()
     {
@@ -57,7 +58,8 @@ internal sealed class LatestActor : UntypedActor, IWithTimers
 
                 break;
             case Ask ask:
-                _context.Links.Send(ask.From, new Answer(_context.Self, ask.Round, [.. ask.Objects.Select(_registers.Find)]));
+                _context.Links.Send(
+                    ask.From, new Answer(_context.Self, ask.Round, [.. ask.Objects.Select(_registers.Find)]));
                 break;
             case Answer answer when _rounds.TryTake<Reading>(answer.Round, answer.From, out var reading):
                 OnAnswer(reading, answer.Registers[0]);
@@ -74,7 +76,8 @@ internal sealed class LatestActor : UntypedActor, IWithTimers
                 break;
             case Gossip when _bug != LatestBug.DoesNotGossip:
                 // To one after another: whoever missed a version gets it.
-                _context.Links.Send(_context.Members[_nextMember++ % _context.Members.Length], new Store(_context.Self, 0, [.. _registers.All]));
+                _context.Links.Send(_context.Members[_nextMember++ % _context.Members.Length],
+                    new Store(_context.Self, 0, [.. _registers.All]));
                 break;
             case RoundsDue:
                 foreach (var round in _rounds.Repeat().Cast<Serving>())
@@ -84,7 +87,8 @@ internal sealed class LatestActor : UntypedActor, IWithTimers
 
                 break;
             case StatusQuery:
-                Sender.Tell(new RoleStatus(RegisterProtocol.Role, [new("registers", _registers.Count.ToString(CultureInfo.InvariantCulture))]));
+                Sender.Tell(new RoleStatus(RegisterProtocol.Role,
+                    [new("registers", _registers.Count.ToString(CultureInfo.InvariantCulture))]));
                 break;
             default:
                 Unhandled(message);
@@ -103,7 +107,8 @@ internal sealed class LatestActor : UntypedActor, IWithTimers
         else if (!isRead)
         {
             // Later than all that this replica knows, and perhaps earlier than what others have.
-            var version = new RegisterVersion(_registers.NewestOf(key).Number + 1, new UInt128(request.Session, (ulong)request.Sequence));
+            var version = new RegisterVersion(
+                _registers.NewestOf(key).Number + 1, new UInt128(request.Session, (ulong)request.Sequence));
             BeginStore(request, new Register(key, version, request.Body), isRead: false);
         }
         else if (_bug == LatestBug.ReadsItsOwn)
@@ -112,7 +117,10 @@ internal sealed class LatestActor : UntypedActor, IWithTimers
         }
         else
         {
-            _rounds.Begin(new Reading(new Ask(_context.Self, _rounds.Next(), [key]), request) { Greatest = new Register(key, default, default) });
+            _rounds.Begin(new Reading(new Ask(_context.Self, _rounds.Next(), [key]), request)
+            {
+                Greatest = new Register(key, default, default),
+            });
         }
     }
 

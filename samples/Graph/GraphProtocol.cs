@@ -6,7 +6,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Protocols.Tests.Samples;
+namespace GraphSample;
 
 /// <summary>What the framework must know of the protocol; the file of its messages says how it works.</summary>
 public sealed class GraphProtocol(GraphBug bug = GraphBug.None) : IProtocol
@@ -15,7 +15,8 @@ public sealed class GraphProtocol(GraphBug bug = GraphBug.None) : IProtocol
 
     public string Name => "graph";
 
-    public ProtocolPromises Promises { get; } = new(Linearizable: true, [ReadMode.Log], Transactions: true) { Order = CommandOrder.Instances };
+    public ProtocolPromises Promises { get; } =
+        new(Linearizable: true, [ReadMode.Log], Transactions: true) { Order = CommandOrder.Instances };
 
     public IReadOnlyList<RoleDefinition> Roles => [new RoleDefinition(Role, context => GraphActor.Props(context, bug))];
 
@@ -25,7 +26,8 @@ public sealed class GraphProtocol(GraphBug bug = GraphBug.None) : IProtocol
 
     public string ReaderRole => Role;
 
-    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
+        QuorumSystem.Majority(members);
 
     public void RegisterMessages(WireRegistry registry)
     {
@@ -42,7 +44,8 @@ public sealed class GraphProtocol(GraphBug bug = GraphBug.None) : IProtocol
                 writer.VarInt(kept.Round);
                 Indexes.Write(kept.After, writer);
             },
-            static (ref WireReader reader, ReplicaId from) => new Kept(from, reader.VarInt(), Indexes.Read(ref reader)));
+            static (ref WireReader reader, ReplicaId from) =>
+                new Kept(from, reader.VarInt(), Indexes.Read(ref reader)));
     }
 
     public void Validate(ReplicaContext context) => ProtocolCheck.RequireObjects(this, context);
@@ -53,7 +56,9 @@ public enum GraphBug
 {
     None,
 
-    /// <summary>The owner commits before that is on its disk; after a crash it asks again, and hears something else.</summary>
+    /// <summary>
+    /// The owner commits before that is on its disk; after a crash it asks again, and hears something else.
+    /// </summary>
     CommitsBeforeTheDisk,
 
     /// <summary>The owner commits without asking anybody.</summary>
