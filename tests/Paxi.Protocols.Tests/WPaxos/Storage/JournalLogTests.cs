@@ -58,6 +58,21 @@ public sealed class JournalLogTests
     }
 
     [Fact]
+    public void A_vote_log_that_was_not_folded_is_refused()
+    {
+        using var store = new MemoryJournalStore();
+        var record = new WireWriter();
+        JournalLogs.BeginRecord(epoch: 1, record);
+        store.Commit([JournalLogs.Append(JournalLogs.VoteLogTable, 0, record)], Assert.Null);
+
+        var failure = Assert.Throws<JournalException>(() => JournalLogs.RequireFoldedVotes(store));
+        Assert.Contains("must forward IProtocol.PrepareJournal", failure.Message, StringComparison.Ordinal);
+
+        store.Commit(JournalLogs.FoldVotes(store), Assert.Null);
+        JournalLogs.RequireFoldedVotes(store);
+    }
+
+    [Fact]
     public void The_logs_replace_the_records_of_each_write()
     {
         using var cluster = Start(new() { IsNew = true }, "");

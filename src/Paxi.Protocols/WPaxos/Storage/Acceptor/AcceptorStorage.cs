@@ -28,6 +28,7 @@ internal sealed class AcceptorStorage(
     {
         if (voteDeletions is null)
         {
+            JournalLogs.RequireFoldedVotes(context.Store);
             ReadJournal();
             return;
         }

@@ -116,6 +116,18 @@ internal static class JournalLogs
             ]
             : [];
 
+    /// <summary>Checks rule 5, because a new acceptor would overwrite the records that are left.</summary>
+    /// <exception cref="JournalException">The vote log is not empty.</exception>
+    public static void RequireFoldedVotes(IJournalStore store)
+    {
+        if (store.Read(VoteLogTable).Any())
+        {
+            throw new JournalException(
+                "the journal's vote log was not recovered before the roles started; "
+                + "a protocol that wraps wpaxos, m2paxos or kpaxos must forward IProtocol.PrepareJournal");
+        }
+    }
+
     /// <summary>The first records, as many as one commit should move to other tables.</summary>
     public static List<LogRecord<Proposal>> FirstOf(IEnumerable<LogRecord<Proposal>> records)
     {
