@@ -36,7 +36,7 @@ internal sealed class StoreMaintenance(
     /// <summary>Null without a total order.</summary>
     private VersionTrimmer? Trimmer => field ??= _hasTotalOrder && context.StoreMonitor is { } monitor
         ? new VersionTrimmer(
-            monitor, lowersLimit: !features.AreOff, gateway.Timers,
+            monitor, features, gateway.Timers,
             () => new GatewaySession(_self, _time, context.Random("trim session"), pass))
         : null;
 

@@ -11,10 +11,9 @@ namespace Paxi.Actors.Gateway;
 /// proposes that share as their limit. It also proposes the steps in which the store drops the versions that are over a
 /// lowered limit. Until one of those is needed, it has no timer and sends nothing.
 /// </summary>
-/// <param name="lowersLimit">Whether it proposes the share as a limit. It completes a trim in any case.</param>
 /// <param name="open">Creates a dedicated session for the trim commands.</param>
 internal sealed class VersionTrimmer(
-    StoreMonitor monitor, bool lowersLimit, ITimerScheduler timers, Func<GatewaySession> open)
+    StoreMonitor monitor, StoreFeatures features, ITimerScheduler timers, Func<GatewaySession> open)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
@@ -29,7 +28,7 @@ internal sealed class VersionTrimmer(
     {
         var budget = Math.Min(
             Math.Min(quotaBytes, monitor.MaxContentBytes) / VersionBudget.Share, StoreLimits.MaxOldVersionBytes);
-        var isOver = lowersLimit && monitor.OldVersionBytes > budget;
+        var isOver = features.AllowsRevisions && monitor.OldVersionBytes > budget;
         if (_isPausing || !(isOver || monitor.IsTrimming))
         {
             return;
