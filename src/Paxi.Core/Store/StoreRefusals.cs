@@ -14,9 +14,6 @@ internal static partial class StoreRefusals
     public const string NotBegun =
         "revisions have not begun: every voter must be of a version that has them, and must have said so";
 
-    public const string NoAdditionsYet =
-        "an addition needs a finished upgrade: upgrade every replica, and then run `paxi upgrade finish`";
-
     /// <summary>The start of the line of a refusal with <see cref="StoreRefusal.IsReset"/>.</summary>
     public const string Reset = "the store was reset";
 

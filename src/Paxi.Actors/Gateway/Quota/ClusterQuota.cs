@@ -88,9 +88,6 @@ internal sealed class ClusterQuota
     /// <summary>A replica that takes no part in the protocol learns of no deletes, so its data limits nobody.</summary>
     private ReplicaFill CountedFill => _takesPart ? OwnFill : OwnFill with { UsedBytes = 0 };
 
-    /// <summary>Without a cluster ID, a peer may belong to another cluster.</summary>
-    private bool HasClusterId => _context.Epoch.Identity is not null;
-
     /// <summary>Adds a replica that admits writes and therefore needs the notes.</summary>
     public void AddListener(ReplicaId replica)
     {
@@ -102,11 +99,6 @@ internal sealed class ClusterQuota
 
     public QuotaChanged Change(ChangeQuota change)
     {
-        if (!HasClusterId)
-        {
-            return new("the cluster has no ID yet; finish the upgrade of all voters and retry");
-        }
-
         if (change is { Version: <= 0 } or { Bytes: < 0 })
         {
             return new("the version and the size must be positive");
@@ -123,22 +115,19 @@ internal sealed class ClusterQuota
 
     public void OnNote(QuotaNote note)
     {
-        if (HasClusterId)
-        {
-            Adopt(note.Change);
+        Adopt(note.Change);
 
-            // A sender that has missed a change reports against a quota that no longer applies. One that was
-            // removed may not know it yet.
-            if (note.Change == _change && _context.Epoch.Involves(note.Fill.Replica))
-            {
-                _reports.Add(note.Fill);
-            }
+        // A sender that has missed a change reports against a quota that no longer applies. One that was removed may
+        // not know it yet.
+        if (note.Change == _change && _context.Epoch.Involves(note.Fill.Replica))
+        {
+            _reports.Add(note.Fill);
         }
     }
 
     public void OnNote(LockUsageNote note)
     {
-        if (HasClusterId && _context.Epoch.Involves(note.From))
+        if (_context.Epoch.Involves(note.From))
         {
             _reports.Add(note);
         }
@@ -155,7 +144,7 @@ internal sealed class ClusterQuota
             _reports.Add(OwnFill);
         }
 
-        if (Disks.Tick() is { } disk && HasClusterId)
+        if (Disks.Tick() is { } disk)
         {
             foreach (var listener in _listeners)
             {
@@ -218,7 +207,7 @@ internal sealed class ClusterQuota
     {
         var note = new QuotaNote(OwnFill, _change);
         var locks = new LockUsageNote(_context.Self, _context.Usage.LockBytes);
-        foreach (var listener in HasClusterId ? _listeners : [])
+        foreach (var listener in _listeners)
         {
             _context.Links.Send(listener, note);
             if (locks.Bytes >= LockReserve.ReportedFromBytes)

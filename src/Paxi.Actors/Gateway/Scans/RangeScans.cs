@@ -208,9 +208,7 @@ internal sealed class RangeScans(
     {
         page.AskedAt = _clock.MonotonicClock;
         page.Query ??= Query(page.Scan, page.IsLocal);
-
-        // Without a cluster ID, an answer could come from another cluster.
-        if (page.Question is { } question && context.Epoch.Identity is not null)
+        if (page.Question is { } question)
         {
             foreach (var voter in SilentVoters(page))
             {
