@@ -25,18 +25,20 @@ internal sealed class EpochsCluster : IDisposable
     private readonly EpochOptions _options;
     private readonly Func<ImmutableArray<ReplicaId>, QuorumSystem> _rules;
     private readonly Epoch _first;
-    private readonly Func<ReplicaId, JournalWrite[]>? _disks;
+    private readonly Func<ReplicaId, JournalWrite[]> _disks;
     private readonly SeededRandom _random;
 
     /// <param name="loss">Of 100 messages, how many are lost.</param>
-    /// <param name="disks">What a replica's disk holds when it starts for the first time here; null for nothing.</param>
+    /// <param name="disks">What a replica's disk holds at its first start; null for only the ID of its journal.</param>
     public EpochsCluster(
         ulong seed, ImmutableArray<ReplicaId> voters, Func<ImmutableArray<ReplicaId>, QuorumSystem> rules, int loss = 0, EpochOptions? options = null,
         Func<ReplicaId, JournalWrite[]>? disks = null)
     {
-        (_disks, Identifies) = (disks, disks is not null);
+        _disks = disks ?? (static id => [EpochJournal.Named(id.Packed)]);
         (World, _rules, Loss) = (new SimulatedWorld(seed), rules, loss);
-        (_first, _options) = (new Epoch(1, voters), options ?? new EpochOptions());
+        var journals = voters.Select(static voter => KeyValuePair.Create(voter, (ulong)voter.Packed));
+        _first = new Epoch(1, voters) { Identity = disks is null ? new DeploymentIdentity(7, 1, journals) : null };
+        _options = options ?? new EpochOptions();
         _random = World.Random.Fork("links");
         foreach (var voter in voters)
         {
@@ -48,11 +50,8 @@ internal sealed class EpochsCluster : IDisposable
 
     public int Loss { get; set; }
 
-    /// <summary>What each replica was told, in order.</summary>
+    /// <summary>What each replica was told, in order, without the IDs of the cluster and its journals.</summary>
     public SortedDictionary<ReplicaId, List<Epoch>> Told { get; } = [];
-
-    /// <summary>Whether replicas tell each other which journals they have; else all of them are as those of a version without ids.</summary>
-    public bool Identifies { get; set; }
 
     /// <summary>How many notices of an epoch were sent.</summary>
     public int Notices { get; private set; }
@@ -78,7 +77,7 @@ internal sealed class EpochsCluster : IDisposable
         Syncing.Add(id);
         _nodes[id] = new SimulatedNode(World, new SimulatedNetwork(World), id, Boot,
             new DiskOptions { WriteDelay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(1)) }, s_config);
-        _nodes[id].Disk.Store(_disks?.Invoke(id) ?? []);
+        _nodes[id].Disk.Store(_disks(id));
         _nodes[id].Start();
         World.Settle();
     }
@@ -123,11 +122,6 @@ internal sealed class EpochsCluster : IDisposable
     {
         Notices += message is EpochNotice ? 1 : 0;
         Sending?.Invoke(message);
-        if (message is EpochIdentity && !Identifies)
-        {
-            return;
-        }
-
         if (_silent.Contains(from) || _silent.Contains(to) || (from != to && (Deaf.Contains(to) || _random.Next(100) < Loss)))
         {
             return;
@@ -177,7 +171,7 @@ internal sealed class EpochsCluster : IDisposable
         {
             if (message is EpochChanged changed)
             {
-                _cluster.Told[_id].Add(changed.Epoch);
+                _cluster.Told[_id].Add(changed.Epoch with { Identity = null });
                 if (_cluster.Syncing.Contains(_id))
                 {
                     _epochs.Tell(new Synced(changed.Epoch.Number), Self);
