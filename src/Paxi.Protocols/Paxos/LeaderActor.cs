@@ -21,7 +21,8 @@ namespace Paxi.Protocols.Paxos;
 /// Candidate --- a quorum has promised its ballot --------> Leader: phase 2, run by Leadership
 /// Either ------ a higher ballot, a timeout or a fault ---> Follower
 /// </code>
-/// A replica that steps down with <c>lost: true</c> waits longer before its next election.
+/// This class steps down when it finds another leader or candidate, which is no failure: it passes <c>lost: false</c>.
+/// After a failure, <see cref="Election"/> or <see cref="LeaderHealth"/> steps down and delays the next election.
 /// </remarks>
 internal class LeaderActor : RoleActor, IElectionHost
 {
@@ -52,7 +53,7 @@ internal class LeaderActor : RoleActor, IElectionHost
         _handover = new LeaderHandover(steps, context, PaxosRoles.Log, Context);
     }
 
-    /// <summary>The highest ballot that the local acceptor is known to have promised.</summary>
+    /// <summary>The highest ballot that the local acceptor is known to have promised. The election reads it.</summary>
     public Ballot Promised { get; private set; }
 
     protected Election Election { get; }
@@ -62,6 +63,9 @@ internal class LeaderActor : RoleActor, IElectionHost
 
     /// <summary>The clients' requests that have no slot yet.</summary>
     protected RequestQueue Requests { get; }
+
+    /// <summary>A candidate has no ballot of its own until its phase 1 begins.</summary>
+    private bool IsWaitingToBeginPhase1 => Election is { State: ElectionState.Candidate, OwnBallot: null };
 
     public static Props Props(ReplicaContext context, PaxosOptions options) => options.IsEphemeralLeader
         ? Akka.Actor.Props.Create(() => new EphemeralLeaderActor(context, options))
@@ -204,14 +208,10 @@ internal class LeaderActor : RoleActor, IElectionHost
         KnownLeader.Announce(Ballot.Zero);
     }
 
-    /// <summary>This replica has become a candidate. Phase 1 begins when the learner has said how far it is.</summary>
-    public virtual void OnCampaign(Ballot ballot)
-    {
-        _counters.Elections.Add();
-        _context.Role(PaxosRoles.Learner).Tell(LearnerQuery.Instance, Self);
-    }
-
-    /// <summary>The local learner has executed every slot up to this one.</summary>
+    /// <summary>
+    /// The local learner has executed every slot up to this one. It says so when it is asked, and after it has fetched
+    /// slots from a peer. In every state, this replica then need not deal with those slots again.
+    /// </summary>
     private void OnLearned(LearnedTo learned)
     {
         // A handover asks the learner too, and takes the answer that it waits for.
@@ -224,21 +224,21 @@ internal class LeaderActor : RoleActor, IElectionHost
         {
             SkipLearnedSlots(_leadership, learned.Slot);
         }
-        else if (Election is { State: ElectionState.Candidate, OwnBallot: null })
+        else if (IsWaitingToBeginPhase1)
         {
-            // A candidate has no ballot of its own until its phase 1 begins.
+            // This answers the query of OnCampaign.
             Election.BeginPhase1(learned.Slot + 1);
         }
         else
         {
-            // A running phase 1 asks only for the later slots from now on.
+            // A running phase 1 asks only for the later slots from now on. A follower has nothing to do.
             Election.OnCaughtUp(learned.Slot);
         }
     }
 
     private void SkipLearnedSlots(Leadership leadership, long lastLearned)
     {
-        if (leadership.Slots.MoveTo(lastLearned))
+        if (leadership.Slots.TrySkipTo(lastLearned))
         {
             leadership.Fill();
         }
@@ -248,9 +248,6 @@ internal class LeaderActor : RoleActor, IElectionHost
             Election.StepDown(lost: false);
         }
     }
-
-    /// <summary>The request for a promise, which the election sends to each acceptor.</summary>
-    public IWireMessage Prepare(Ballot ballot, long firstSlot) => new Prepare(_context.Self, ballot, firstSlot);
 
     private void OnPromise(Promise promise)
     {
@@ -344,8 +341,20 @@ internal class LeaderActor : RoleActor, IElectionHost
         }
     }
 
+    // The callbacks of IElectionHost, which Election calls.
+
+    /// <summary>This replica has become a candidate. Phase 1 begins when the learner has said how far it is.</summary>
+    public virtual void OnCampaign(Ballot ballot)
+    {
+        _counters.Elections.Add();
+        _context.Role(PaxosRoles.Learner).Tell(LearnerQuery.Instance, Self);
+    }
+
+    /// <summary>The request for a promise, which the election sends to each acceptor.</summary>
+    IWireMessage IElectionHost.Prepare(Ballot ballot, long firstSlot) => new Prepare(_context.Self, ballot, firstSlot);
+
     /// <summary>This replica was a candidate or the leader, and is a follower now.</summary>
-    public void OnSteppedDown()
+    void IElectionHost.OnSteppedDown()
     {
         var ended = _leadership;
         _leadership = null;
@@ -357,6 +366,8 @@ internal class LeaderActor : RoleActor, IElectionHost
     /// <summary>Returns the queued requests after a step-down, so that they are retried at the next leader.</summary>
     /// <param name="ended">Null if this replica was only a candidate.</param>
     protected virtual void ReleaseRequests(Leadership? ended) => Requests.RefuseAll();
+
+    // Senders and status.
 
     /// <summary>Returns the sender's index among the members. For any other sender, it counts a refusal.</summary>
     private int? FindMember(ReplicaId sender)

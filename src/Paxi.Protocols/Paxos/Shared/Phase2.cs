@@ -110,7 +110,7 @@ internal sealed class Phase2
     /// The replica has learned from others that every slot up to this one is decided. False when one of them was
     /// proposed in this ballot: another leader has decided it, or may have, so this one must not go on.
     /// </summary>
-    public bool MoveTo(long decided)
+    public bool TrySkipTo(long decided)
     {
         if (decided <= Decided)
         {

@@ -29,7 +29,8 @@ public sealed class ExecutedLogTests() : RoleSpec("learner", protocol: WPaxosPro
     public void A_cut_that_spans_a_sweep_keeps_the_list_of_erased_keys_while_their_slots_remain()
     {
         using var store = new MemoryJournalStore();
-        var log = new ExecutedLog(WPaxosOptions.Create(Settings), new LearnerTable());
+        var table = new LearnerTable();
+        var log = new ExecutedLog(WPaxosOptions.Create(Settings), table);
         Log("a", "b", "c");
         log.RequestCut();
         WriteSlice(epoch: 3);
@@ -42,8 +43,14 @@ public sealed class ExecutedLogTests() : RoleSpec("learner", protocol: WPaxosPro
         var remaining = Assert.Single(JournalLogs.ReadExecuted(store));
         Assert.Equal(new ObjectKey("kept"), Assert.Single(remaining.Items).Place.Object);
 
-        void Log(params string[] keys) =>
-            Assert.All(keys, key => Assert.True(log.TryAdd(FirstSlotOf(key), epoch: 3, TimeSpan.Zero)));
+        void Log(params string[] keys)
+        {
+            foreach (var executed in keys.Select(key => FirstSlotOf(key)))
+            {
+                table.Advance(executed.Place, isDirty: false);
+                Assert.True(log.TryAdd(executed, epoch: 3, TimeSpan.Zero));
+            }
+        }
 
         // Each slice has room for one checkpoint, so the cut takes three.
         void WriteSlice(long epoch)

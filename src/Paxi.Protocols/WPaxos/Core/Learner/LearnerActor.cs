@@ -95,6 +95,7 @@ internal sealed class LearnerActor : RoleActor
     {
         switch (message)
         {
+            // A write and a steal.
             case ExecuteDecided decided:
                 _executor.OnDecided(decided);
                 break;
@@ -102,22 +103,31 @@ internal sealed class LearnerActor : RoleActor
                 // A replica that has stolen an object waits until the object's earlier slots are executed here.
                 _updater.Waiters.OnQuery(query, sender);
                 break;
+
+            // The mechanisms. A case also names the messages that are defined outside WPaxos, and so have no marker.
             case ScanStates { Query.IsBackupStep: true } or LearnerPause.Expired:
+                // A backup's steps arrive as scans, so this case must precede that of the reads.
                 _backups.Receive(message, sender);
                 break;
             case IReadMessage or ReadRequests:
+                // The router sends reads after it has confirmed them. ReadRequests are reads that may be stale.
                 _reads.Receive(message, sender);
                 break;
             case ITransactionMessage or Executed:
+                // Executed has a transaction's results, which the router knows from the dry run. They pass through this
+                // mailbox so that the client gets them only after the transaction's slots are executed here.
                 _transactions.Receive(message, sender);
                 break;
             case IStorageMessage or Persisted or CheckpointRequest:
+                // The journal has finished a write, or another role needs a checkpoint.
                 _storage.Receive(message, sender);
                 break;
             case TableQuery query:
+                // The peers role sends this for each heartbeat, so it also drives the learner's periodic work.
                 OnHeartbeat(query, sender);
                 break;
             case ICatchUpMessage catchUp:
+                // A fetched state goes through the executor, because the slots that wait behind it can then run.
                 _catchUp.Receive(catchUp, installer: _executor);
                 break;
             case ISweepMessage sweep:
@@ -132,10 +142,7 @@ internal sealed class LearnerActor : RoleActor
         }
     }
 
-    /// <summary>
-    /// The role that sends the heartbeats asks for a summary of the table before each one. Its query also serves as the
-    /// timer for periodic work.
-    /// </summary>
+    /// <summary>Does the periodic work, and answers with the summary of the table that heartbeats carry.</summary>
     private void OnHeartbeat(TableQuery query, IActorRef sender)
     {
         // This comes first, because garbage is collected only when the learner has caught up.
@@ -144,8 +151,11 @@ internal sealed class LearnerActor : RoleActor
         _backups.OnHeartbeat();
         _transactions.OnHeartbeat();
         _sweep.RetireIdleSessions();
-        sender.Tell(_catchUp.Summary() with { Reached = query.Reached }, Self);
-        _sweep.TrimOldVersions(query.Reached);
+
+        // The summary holds only for the members that are reachable now: with more, the learner may have more to learn.
+        var reachableMembers = query.Reached;
+        sender.Tell(_catchUp.Summary() with { Reached = reachableMembers }, Self);
+        _sweep.TrimOldVersions(reachableMembers);
     }
 
     protected override void PostStop()

@@ -68,6 +68,7 @@ internal sealed class StateUpdater(
         RestoredCount++;
         backups.OnFetched(state.From);
         var now = learner.Now;
+        objects.Table.Advance(place, isDirty: false);
         storage.OnFetched(state, now);
         ReportChange(place, now);
         _observer.Restored(place);
@@ -91,13 +92,16 @@ internal sealed class StateUpdater(
     {
         var now = learner.Now;
         CommandCount += proposal.Batch.Count;
+
+        // The storage then logs the slot, or else marks the object as dirty so that a checkpoint writes it.
+        objects.Table.Advance(proposal.Place, isDirty: false);
         storage.OnExecuted(proposal, now);
         ReportChange(proposal.Place, now);
         sweep.OnExecuted(proposal.Batch);
         _observer.Executed(proposal);
     }
 
-    /// <summary>Call this after the storage has been told, which advances the table to the place.</summary>
+    /// <summary>Call this after the table has advanced to the place.</summary>
     private void ReportChange(Place place, TimeSpan now)
     {
         objects.Watches.After(place.Object);

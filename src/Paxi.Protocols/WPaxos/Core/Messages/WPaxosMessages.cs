@@ -56,12 +56,20 @@ namespace Paxi.Protocols.WPaxos;
 // This holds across crashes, because promises and votes are synced before they are sent or counted. A restarted replica
 // must win phase 1 again with its own acceptor in the quorum, so it never uses a ballot twice.
 //
+// Transactions over several objects make two exceptions to proposing each highest vote again. Neither applies to an
+// object with only plain writes.
+// - A vote for a transaction's part stops the recovery until the transaction's outcome is known. It is replaced only if
+//   the transaction was not decided and never can be (rules 3 and 5 in TransactionMessages.cs).
+// - A vote that conflicts with a stored two-phase commit is discarded. DeadVotes.cs shows that it was not decided.
+//
 // Liveness. A new owner receives the requests until it has had time for its first decision. A replica that loses a
 // ballot forwards its requests to the winner and backs off, so two replicas do not steal an object from each other
 // forever. An owner asks its whole zone for votes, so that one failed voter does not delay it until a retransmission.
 //
-// This algorithm is in Core/; continue with OwnerActor.cs. A write and a steal can be followed without the other
-// folders. Each of them adds one mechanism, and begins the files in its Messages/ with the steps and the proof:
+// This algorithm is in Core/; continue with OwnerActor.cs. A write and a steal rely on the other folders for three
+// steps: syncing promises and votes (Storage/), fetching a state that has replaced votes (CatchUp/), and waiting for
+// the previous owner's lease (Reads/). Each folder adds one mechanism, and all but Backups/ begin the files in their
+// Messages/ with the steps and the proof:
 //
 //   Reads/          reads without a slot, and leases
 //   Transactions/   atomic commands over several objects
@@ -69,6 +77,7 @@ namespace Paxi.Protocols.WPaxos;
 //   Storage/        the journal's logs and checkpoints, and when a vote may be deleted
 //   Membership/     changes of the voters
 //   Sweeps/         garbage collection of deleted keys and idle client sessions
+//   Backups/        the learner's part in consistent backups (Paxi.Actors/Backups/README.md)
 //
 // [1] Ailijiang, Charapko, Demirbas, Kosar: WPaxos: Wide Area Network Flexible Consensus. IEEE TPDS 31(1), 2020.
 // [2] Howard, Malkhi, Spiegelman: Flexible Paxos: Quorum Intersection Revisited. OPODIS 2016.

@@ -11,8 +11,8 @@ namespace Paxi.Protocols.WPaxos;
 /// phase 1, which is like an election in Raft. In phase 2, it proposes the votes that phase 1 found again, and then
 /// the clients' requests. It is a child of <see cref="RouterActor"/>, through which it communicates with the replicas.
 /// <code>
-/// Idle → ChoosingBallot → Preparing → FetchingState → AwaitingLease → Ownership
-///                         phase 1     both only if they are needed    phase 2
+/// Idle → ChoosingBallot → Preparing → Elected (FetchingState → AwaitingLease) → Ownership
+///                         phase 1     each only if it is needed                 phase 2
 /// </code>
 /// A higher ballot or a timeout leads back to <c>Idle</c>. After a lost ballot, the next attempt begins with
 /// <c>BackingOff</c>. An actor without work is <c>Retired</c>, and the router may then give it another object.
@@ -33,8 +33,12 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
     /// <summary>Whether a <see cref="FillDue"/> is in the mailbox.</summary>
     private bool _isFillDueQueued;
 
-    /// <summary>Whether the object was ever given up. Votes for its slots may then still be reported.</summary>
-    private bool _hasGivenUp;
+    /// <summary>
+    /// Whether the router may give this actor another object. It may not once an attempt or an ownership has ended,
+    /// because a late <see cref="SlotDecided"/> does not name its object.
+    /// </summary>
+    private bool _isReusable = true;
+
     private Random? _random;
 
     public OwnerActor(OwnerStart start) => Assign(start);
@@ -49,7 +53,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
 
     public WaitingRequests Waiting { get; } = new();
 
-    /// <summary>The owner's part in transactions over several objects. It is null until it is needed.</summary>
+    /// <summary>The owner's part in transactions over several objects. Plain writes leave it null.</summary>
     public OwnerTransactions? Transactions { get; private set; }
 
     /// <summary>The owner's part in the garbage collection of sessions. It is null until it is needed.</summary>
@@ -138,6 +142,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
         _roundTrip = serve.RoundTrip;
         if (_state is OwnerState.Retired || (_state is OwnerState.Idle && serve.Mode == ServeMode.IfOwned))
         {
+            // The router sent the request before it heard that this actor has retired or lost the object.
             TellRouter(new Returned(Key, request));
             return;
         }
@@ -164,14 +169,17 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
         }
         else if (serve.Mode == ServeMode.Steal)
         {
+            // The router has decided to take the object, whoever owns it.
             Steal();
         }
         else if (_state is OwnerState.Idle)
         {
-            Acquire(mustSteal: false);
+            // The mode is IfUnknown: the router knows no owner. If the acceptor knows one, the object stays there.
+            BackOffOrChooseBallot(mustSteal: false);
         }
     }
 
+    /// <summary>After a handover, the object is stolen although no request waits for it.</summary>
     private void OnTakeOver()
     {
         if (_state is OwnerState.Idle)
@@ -186,17 +194,19 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
 
     // Phase 1.
 
+    /// <summary>Ensures that phase 1 runs, even if another replica owns the object.</summary>
     public void Steal()
     {
         switch (_state)
         {
             case OwnerState.Idle:
-                Acquire(mustSteal: true);
+                BackOffOrChooseBallot(mustSteal: true);
                 break;
             case OwnerState.Acquiring acquiring:
                 acquiring.MustSteal = true;
                 break;
             case OwnerState.Retired:
+                // A transaction may wait for the object, and must learn that this actor will not get it.
                 TellRouter(new Lost(Key, _highest, [], Waited: 0));
                 break;
             default:
@@ -205,6 +215,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
         }
     }
 
+    /// <summary>For a transaction that holds other objects, which it would lose during a backoff.</summary>
     public void StealWithoutBackOff()
     {
         if (_state is OwnerState.Idle or OwnerState.BackingOff)
@@ -219,7 +230,8 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
     }
 
     /// <summary>The backoff grows with each lost ballot, so that dueling proposers do not go on forever.</summary>
-    private void Acquire(bool mustSteal)
+    /// <param name="mustSteal">If false, phase 1 runs only if the local acceptor knows no other owner.</param>
+    private void BackOffOrChooseBallot(bool mustSteal)
     {
         if (_losses == 0)
         {
@@ -267,7 +279,8 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
 
         if (_highest.Counter + 1 >= Ballot.LargestCounter)
         {
-            GiveUp();
+            // No higher ballot is left.
+            DropRequestsAndResign();
             return;
         }
 
@@ -375,7 +388,10 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
         }
     }
 
-    /// <summary>Nothing may be proposed while the previous owner may still answer reads under its lease.</summary>
+    /// <summary>
+    /// Nothing may be proposed while the previous owner may still answer reads under its lease. The wait is needed only
+    /// if a promise lists that replica as a lease holder, and ends when it promises too or the lease expires.
+    /// </summary>
     private void BeginPhase2AfterLease(ObjectPhase1 promises, PreviousLease lease, ExecutionKnown learned)
     {
         if (lease.HasEnded(learned))
@@ -403,8 +419,13 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
 
         var covered = promises.Base;
         promises.NoteDecided(learned.Executed);
-        Transactions ??= new OwnerTransactions(this);
-        Transactions.FindUnfinished(promises, covered, learned);
+        if (OwnerTransactions.MayFindUnfinished(promises, covered, learned))
+        {
+            Transactions ??= new OwnerTransactions(this);
+        }
+
+        // An unfinished transaction can remove votes, or delay their recovery. WPaxosMessages.cs says why that is safe.
+        Transactions?.FindUnfinished(promises, covered, learned);
         _state = Ownership.Begin(this, promises, covered);
         Fill();
     }
@@ -441,7 +462,12 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
         }
     }
 
-    // The end of the ownership.
+    // The end of the ownership, or of the attempt to get it. The router hears of each end as Lost.
+    //
+    //                           waiting requests   requests in flight   next backoff
+    //   LoseBallot              returned           returned             longer
+    //   Resign                  returned           not returned         unchanged
+    //   DropRequestsAndResign   dropped            not returned         unchanged
 
     private void OnBallotSeen(Ballot ballot)
     {
@@ -453,26 +479,26 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
         _highest = ballot;
         if (_state is Preparing or OwnerState.Elected or Ownership)
         {
-            Lose();
+            LoseBallot();
         }
     }
 
-    /// <summary>Returns all requests to the router, also those in flight, so that the new owner gets them.</summary>
-    public void Lose()
+    /// <summary>Another replica has a higher ballot, so the router forwards all requests to it.</summary>
+    public void LoseBallot()
     {
         _losses++;
         BecomeIdle(Slots?.RequestsInFlight() ?? []);
     }
 
-    /// <summary>Drops the waiting requests. Their clients retry.</summary>
-    public void GiveUp()
+    /// <summary>This replica stops by its own choice, and the router routes the waiting requests again.</summary>
+    public void Resign() => BecomeIdle(inFlight: []);
+
+    /// <summary>The actor cannot make progress, so routing the requests again would not help. Clients retry.</summary>
+    public void DropRequestsAndResign()
     {
         TellRouter(new Dropped(Key, Waiting.TakeAll()));
         Resign();
     }
-
-    /// <summary>Returns the waiting requests to the router. This does not count as a lost ballot.</summary>
-    public void Resign() => BecomeIdle([]);
 
     private void BecomeIdle(List<OwnedRequest> inFlight)
     {
@@ -480,7 +506,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
         var waitingCommands = waiting.Sum(static request => request.Batch.Count);
         inFlight.AddRange(waiting);
         _state = OwnerState.Idle.Instance;
-        _hasGivenUp = true;
+        _isReusable = false;
         Transactions = null;
         Sweep = null;
         Timers.CancelAll();
@@ -488,6 +514,9 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
     }
 
     // The life of the actor. Reusing an actor is cheaper than starting one.
+    //
+    // A change of the membership stops all actors, and messages in their mailboxes are lost. So the actor leaves its
+    // phase 2 in StateForNextEpoch, from which the next router continues without another phase 1.
 
     private void RetireIfIdle()
     {
@@ -499,8 +528,10 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
 
         var stopped = (_state as Ownership)?.ToStopped();
         TellRouter(new Retire(
-            Key, stopped?.Ballot ?? Ballot.Zero, stopped?.Decided ?? 0, stopped?.HasNewSlot ?? false, !_hasGivenUp));
-        Start.Stopped.Value = stopped;
+            Key, stopped?.Ballot ?? Ballot.Zero, stopped?.Decided ?? 0, stopped?.HasNewSlot ?? false, _isReusable));
+
+        // The epoch may end before the router has received that message.
+        Start.StateForNextEpoch.Value = stopped;
         _state = OwnerState.Retired.Instance;
     }
 
@@ -508,7 +539,9 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
     private void Assign(OwnerStart start)
     {
         Start = start;
-        start.Stopped.Value = null;
+
+        // The pool may have left the initial state there, which the next proposal would make outdated.
+        start.StateForNextEpoch.Value = null;
         _highest = start.Owned;
         _losses = 0;
         _random = null;
@@ -528,7 +561,8 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
         }
     }
 
-    protected override void PostStop() => Start.Stopped.Value ??= (_state as Ownership)?.ToStopped();
+    /// <summary>A retired actor has already left its state.</summary>
+    protected override void PostStop() => Start.StateForNextEpoch.Value ??= (_state as Ownership)?.ToStopped();
 
     private sealed record FillDue : INoSerializationVerificationNeeded
     {

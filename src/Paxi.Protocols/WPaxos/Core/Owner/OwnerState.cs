@@ -18,6 +18,8 @@ namespace Paxi.Protocols.WPaxos;
 /// Idle, Ownership            → Retired   the router passivates the actor, and nothing is in progress
 /// Retired → Idle, Ownership              the router gives the actor another object
 /// </code>
+/// <c>BackingOff</c> and <c>ChoosingBallot</c> are the cases of <see cref="Acquiring"/>. <c>FetchingState</c> and
+/// <c>AwaitingLease</c> are those of <see cref="Elected"/>.
 /// </summary>
 internal closed class OwnerState
 {

@@ -8,12 +8,13 @@ namespace Paxi.Protocols.WPaxos;
 /// flight at once.
 /// <para>
 /// Two other mechanisms use slots too. A transaction over several objects can hold the proposals back until it is
-/// finished, and the garbage collection of sessions occasionally needs a slot. Neither takes part in a plain write.
+/// finished, and the garbage collection of sessions occasionally needs a slot. Neither takes part in a plain write,
+/// for which the owner's <c>Transactions</c> and <c>Sweep</c> are null.
 /// </para>
 /// </summary>
 internal sealed class Ownership : OwnerState
 {
-    /// <summary>The size limit for the proposals in flight. A single request may exceed it.</summary>
+    /// <summary>No further slot is opened beyond this many bytes in flight. A single request may be larger.</summary>
     private const long MaxOpenBytes = 1 << 20;
 
     /// <summary>
@@ -41,12 +42,22 @@ internal sealed class Ownership : OwnerState
     /// Whether reads may be answered from the decided state. They must see everything that phase 1 found. This owner's
     /// later proposals do not matter: they are not acknowledged yet, so a read need not see them.
     /// </summary>
-    public bool CanRead => Slots.Decided >= Slots.LastRecovered && _owner.Transactions is not { BlocksRequests: true };
+    public bool CanRead => Slots.Decided >= Slots.LastRecovered && !IsBlockedByTransaction;
 
     /// <summary>Whether the ballot and the last slot are all that must be kept to <see cref="Resume"/> later.</summary>
-    public bool IsAtRest => Slots.Open == 0 && !IsRecovering && _owner.Transactions is not { MayBeUnfinished: true };
+    public bool IsAtRest => Slots.Open == 0 && !IsRecovering && !MayHaveUnfinishedTransaction;
 
     private bool IsRecovering => Slots.Last < Slots.LastRecovered;
+
+    private bool IsBlockedByTransaction => _owner.Transactions is { BlocksRequests: true };
+
+    private bool MayHaveUnfinishedTransaction => _owner.Transactions is { MayBeUnfinished: true };
+
+    /// <summary>
+    /// How large the next batch may grow. The slots in flight count too, so a busy object gets smaller batches. A batch
+    /// always takes the oldest request, even if there is no room.
+    /// </summary>
+    private long RoomInBatch => Math.Max(0, Math.Min(Options.MaxBatchBytes, MaxOpenBytes) - Slots.Bytes);
 
     private WPaxosOptions Options => _owner.Start.Options;
 
@@ -92,8 +103,9 @@ internal sealed class Ownership : OwnerState
             return 0;
         }
 
-        var count = 0;
+        // Notified lists the acceptors that were sent the proposal. The others need its commands with the decision.
         Slots.Decide(decided.Slot, decided.Notified);
+        var count = 0;
         while (Slots.TakeDecided() is { } next)
         {
             _owner.TellRouter(next);
@@ -128,25 +140,27 @@ internal sealed class Ownership : OwnerState
         }
 
         var vote = promises.VoteIn(Slots.Last + 1);
-        if (_owner.Transactions?.AdmitVote(Slots, vote, promises.KnownDecided) == false)
+        if (_owner.Transactions is { } transactions && !transactions.AdmitVote(Slots, vote, promises.KnownDecided))
         {
+            // The outcome of a transaction in this slot or an earlier one must be known first.
             return false;
         }
 
-        Slots.Propose(vote is null ? Slots.Next(Batch.NoOp, share: null, stamp: null) : Slots.Next(vote));
+        Slots.Propose(vote is null ? Slots.NextNoOp() : Slots.Next(vote));
         return true;
     }
 
     /// <summary>Proposes the oldest waiting requests in the next slot, or passes on a read, which needs none.</summary>
     private bool TryServeNext()
     {
-        if (_owner.Transactions?.AdmitRequests(Slots) == false)
+        if (_owner.Transactions is { } transactions && !transactions.AdmitRequests(Slots))
         {
+            // A transaction has locked the object.
             return false;
         }
 
         // These rare proposals come first, because the requests could fill every slot.
-        if (_owner.Sweep?.TryProposeTrim(Slots) == true || _owner.Transactions?.TryProposeCleanup(Slots) == true)
+        if (TryProposeGarbageCollection())
         {
             return true;
         }
@@ -163,13 +177,24 @@ internal sealed class Ownership : OwnerState
             return true;
         }
 
+        // With nothing in flight, a request of any size is proposed. It could otherwise never be served.
         if (Slots.Open > 0 && Slots.Bytes + oldest.Batch.Payload.Length > MaxOpenBytes)
         {
             return false;
         }
 
-        var room = Math.Min(MaxOpenBytes, Options.MaxBatchBytes) - Slots.Bytes;
-        Slots.ProposeRequests(waiting.TakeBatch(Options.MaxBatchCommands, room));
+        Slots.ProposeRequests(waiting.TakeBatch(Options.MaxBatchCommands, RoomInBatch));
         return true;
+    }
+
+    /// <summary>Proposes a slot that removes old sessions or transactions' receipts, if one is waiting.</summary>
+    private bool TryProposeGarbageCollection()
+    {
+        if (_owner.Sweep is { } sweep && sweep.TryProposeTrim(Slots))
+        {
+            return true;
+        }
+
+        return _owner.Transactions is { } transactions && transactions.TryProposeCleanup(Slots);
     }
 }

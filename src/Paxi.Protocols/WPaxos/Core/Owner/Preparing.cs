@@ -65,7 +65,7 @@ internal sealed class Preparing : OwnerState
         switch (message)
         {
             case RetransmitDue when IsOverdue:
-                _host.GiveUp();
+                _host.DropRequestsAndResign();
                 break;
             case RetransmitDue:
                 Retransmit();

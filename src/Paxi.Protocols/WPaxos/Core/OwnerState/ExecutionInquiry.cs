@@ -33,7 +33,7 @@ internal sealed class ExecutionInquiry
     {
         if (_owner.Now - _since > _owner.Timeout)
         {
-            _owner.GiveUp();
+            _owner.DropRequestsAndResign();
         }
         else
         {

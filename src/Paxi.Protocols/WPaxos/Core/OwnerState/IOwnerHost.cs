@@ -25,5 +25,5 @@ internal interface IOwnerHost
     void Fill();
 
     /// <summary>Gives the object up, and drops the waiting requests.</summary>
-    void GiveUp();
+    void DropRequestsAndResign();
 }

@@ -74,6 +74,9 @@ internal sealed class ObjectSlots
     public Proposal Next(Batch batch, Share? share, SweepStamp? stamp) =>
         new(NextPlace, batch, share, Decided) { Stamp = stamp };
 
+    /// <summary>Creates a proposal that only fills the next slot.</summary>
+    public Proposal NextNoOp() => Next(Batch.NoOp, share: null, stamp: null);
+
     /// <summary>Creates the proposal of a vote's value, which phase 1 found in the next slot.</summary>
     public Proposal Next(Proposal vote) =>
         new(NextPlace, vote.Batch, vote.Share, Math.Max(vote.Decided, Decided)) { Stamp = vote.Stamp };

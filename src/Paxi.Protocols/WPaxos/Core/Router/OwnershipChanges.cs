@@ -78,6 +78,8 @@ internal sealed class OwnershipChanges(
         }
 
         WindowOf(owner).OnPromise(promise);
+
+        // The actor also needs a promise after the quorum: that of the previous owner ends the wait for its lease.
         owner.Actor.Tell(promise, router.Actor);
     }
 
@@ -118,6 +120,8 @@ internal sealed class OwnershipChanges(
             router.Replica.Observer.Led(router.Self, router.Replica.Observer.LogOf(won.Object), won.Ballot);
         }
 
+        // That peer has replaced votes with a checkpoint, so the learner fetches the object's state from it. The owner
+        // actor waits for the state in FetchingState.
         if (won.Knows is { } peer && peer != router.Self)
         {
             router.Tell(WPaxosRoles.Learner,

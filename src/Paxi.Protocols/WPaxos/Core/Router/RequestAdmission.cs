@@ -30,9 +30,12 @@ internal sealed class RequestAdmission(
         }
 
         _commands += propose.Batch.Count;
-        if (sweep.Admit(propose) is { } admitted)
+
+        // An erased key has forgotten which writes it executed, so late duplicates are answered here and removed from
+        // the batch. Usually there are none, and the batch passes unchanged.
+        if (sweep.AnswerLateWrites(propose) is { } remaining)
         {
-            splitter.Split(admitted, OnEachPart);
+            splitter.Split(remaining, OnEachPart);
             _quorumFilter.Report();
         }
     }
@@ -53,6 +56,7 @@ internal sealed class RequestAdmission(
         }
         else if (sweep.IsFrozen(part))
         {
+            // The key is about to be erased. The client retries.
             router.Drop(request);
         }
         else

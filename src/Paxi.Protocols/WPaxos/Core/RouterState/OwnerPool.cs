@@ -71,7 +71,8 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent)
             HasNewSlot = row.HasNewSlot,
             Interrupted = Table.Interrupted.Remove(key, out var open) && row.IsOwned ? open : null,
         };
-        var added = new ActiveOwner(key, ActorFor(start)) { UsedAt = _activatedAt = now, Stopped = start.Stopped };
+        var added = new ActiveOwner(key, ActorFor(start)) { UsedAt = now, Stopped = start.StateForNextEpoch };
+        _activatedAt = now;
         Table.Add(added);
         if (Table.NextToEvict(router.Options.MaxOwners) is { } oldest)
         {
@@ -94,9 +95,9 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent)
                 FormattableString.Invariant($"owner-{++_started}"));
         }
 
-        // Stopped is a cell in which the actor leaves its final state for the next epoch. The epoch may end before a
-        // reused actor gets this message, so the cell is filled in advance.
-        start.Stopped.Value = new StoppedOwner(start.Owned, start.Decided, start.HasNewSlot, IsAtRest: true, []);
+        // The epoch may end before a reused actor gets this message, so its state is stored in advance.
+        start.StateForNextEpoch.Value =
+            new StoppedOwner(start.Owned, start.Decided, start.HasNewSlot, IsAtRest: true, []);
         _spares.Dequeue().Actor.Tell(start, router.Actor);
         return spare.Actor;
     }

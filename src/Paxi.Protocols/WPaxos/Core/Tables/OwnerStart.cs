@@ -19,8 +19,11 @@ internal sealed record OwnerStart(
     /// <summary>The proposals that the previous epoch left open; null if nothing was in progress.</summary>
     public Proposal[]? Interrupted { get; init; }
 
-    /// <summary>The actor stores its state here when it stops, because it can no longer send a message then.</summary>
-    public StrongBox<StoppedOwner?> Stopped { get; } = new();
+    /// <summary>
+    /// A cell that the actor shares with the router's table. The actor stores its state here when it stops, because it
+    /// can no longer send a message then. If the cell is empty, the next epoch needs a new phase 1.
+    /// </summary>
+    public StrongBox<StoppedOwner?> StateForNextEpoch { get; } = new();
 }
 
 /// <summary>The state of phase 2 at the moment when an owner actor stopped, for the next epoch.</summary>

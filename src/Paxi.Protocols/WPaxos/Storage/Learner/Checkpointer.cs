@@ -310,7 +310,8 @@ internal sealed class Checkpointer(
         }
     }
 
-    /// <summary>Advances the table to this slot, and queues the object for the next checkpoint.</summary>
+    /// <summary>Queues the object for the next checkpoint.</summary>
+    /// <param name="place">Its last executed slot, so only the row's flag changes.</param>
     private void MarkDirty(Place place)
     {
         if (_table.Advance(place, isDirty: true))

@@ -85,7 +85,7 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
     /// <summary>Five minutes by default. With less, a large store is rewritten long before its log is full.</summary>
     private TimeSpan MaxAge => 10 * options.ResultRetention;
 
-    /// <summary>Logs a slot and advances the table. Returns false if the object needs a checkpoint instead.</summary>
+    /// <summary>Logs an executed slot. Returns false if the object needs a checkpoint instead.</summary>
     public bool TryAdd(Proposal executed, long epoch, TimeSpan now)
     {
         // The second half of the limit is for the slots that are executed during a cut.
@@ -105,7 +105,6 @@ internal sealed class ExecutedLog(WPaxosOptions options, LearnerTable table)
         WPaxosWire.WriteProposal(executed, _record);
         _unwritten.Add(executed.Place);
         _added = (_added.Slots + 1, _added.Bytes + _record.Length - lengthBefore);
-        table.Advance(executed.Place, isDirty: false);
         MarkBehind(executed.Place.Object, now);
         return true;
     }

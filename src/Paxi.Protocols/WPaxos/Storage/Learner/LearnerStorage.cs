@@ -69,10 +69,10 @@ internal sealed class LearnerStorage
         }
     }
 
-    /// <summary>Advances the table to the slot, and schedules the slot's write.</summary>
+    /// <summary>Schedules the write of a slot to which the table has advanced.</summary>
     public void OnExecuted(Proposal proposal, TimeSpan now) => Checkpointer.OnExecuted(proposal, now);
 
-    /// <summary>Advances the table to a peer's state, and schedules its checkpoint.</summary>
+    /// <summary>Schedules the checkpoint of a peer's state, to which the table has advanced.</summary>
     public void OnFetched(ObjectState state, TimeSpan now) =>
         Checkpointer.OnFetched(state.Place, state.Place.Object.Length + state.State.Length, now);
 

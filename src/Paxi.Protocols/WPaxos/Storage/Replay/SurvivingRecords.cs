@@ -41,8 +41,8 @@ internal static class SurvivingRecords
     private static TransactionId IdOf(Proposal part) => part.Share!.Id;
 
     /// <summary>
-    /// Whether a later vote states the slot as decided (rule 3 in TransactionMessages.cs). If that vote has a higher ballot,
-    /// the decided value may be a no-op that this journal lacks.
+    /// Whether a later vote states the slot as decided (rule 3 in TransactionMessages.cs). If that vote has a higher
+    /// ballot, the decided value may be a no-op that this journal lacks.
     /// </summary>
     private static bool IsDecided(Proposal part, IEnumerable<Proposal> log) =>
         log.Any(later => later.Decided >= part.Place.Slot && later.Place.Ballot <= part.Place.Ballot);

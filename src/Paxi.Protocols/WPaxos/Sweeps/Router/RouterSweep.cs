@@ -53,9 +53,12 @@ internal sealed class RouterSweep(ReplicaContext context, OwnerPool owners, int 
     /// <summary>A request for a frozen key is dropped. Its client retries, at once if the epoch ends.</summary>
     public bool IsFrozen(OwnedPart part) => part.Transaction?.Any(_frozen.Contains) ?? _frozen.Contains(part.Object);
 
-    /// <summary>Answers the writes that may have been executed in a key that is erased.</summary>
+    /// <summary>
+    /// Answers the writes that may have been executed in a key that is erased. A new replica refuses the whole batch,
+    /// until it has fetched the sessions of those keys.
+    /// </summary>
     /// <returns>The other commands; null if there are none.</returns>
-    public Propose? Admit(Propose propose)
+    public Propose? AnswerLateWrites(Propose propose)
     {
         if (_sessions is not { } sessions)
         {

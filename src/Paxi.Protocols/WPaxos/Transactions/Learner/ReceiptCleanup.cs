@@ -6,8 +6,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Decides which receipts may be dropped (rule 7 in TransactionMessages.cs). An object that keeps getting parts drops them
-/// in those. An idle one gets cleanup slots from its owner. If all objects of a record stay idle, they take turns:
+/// Decides which receipts may be dropped (rule 7 in TransactionMessages.cs). An object that keeps getting parts drops
+/// them in those. An idle one gets cleanup slots from its owner. If all objects of a record stay idle, they take turns:
 /// <code>
 /// the primary    a slot after its part
 /// the others     a slot that drops the receipt, because the primary has a later slot

@@ -3,8 +3,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The receipts of all objects (rules 4 and 7 in TransactionMessages.cs). They are part of each object's replicated state,
-/// so only its slots add and drop them. An instance passes to the next epoch with the learner's table.
+/// The receipts of all objects (rules 4 and 7 in TransactionMessages.cs). They are part of each object's replicated
+/// state, so only its slots add and drop them. An instance passes to the next epoch with the learner's table.
 /// </summary>
 internal sealed class Receipts
 {

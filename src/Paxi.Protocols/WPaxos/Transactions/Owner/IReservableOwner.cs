@@ -10,7 +10,7 @@ internal interface IReservableOwner : IOwnerHost
     void StealWithoutBackOff();
 
     /// <summary>Gives the object up as if another replica had a higher ballot.</summary>
-    void Lose();
+    void LoseBallot();
 
     /// <summary>Gives the object up, without a longer backoff before the next phase 1.</summary>
     void Resign();

@@ -162,7 +162,7 @@ internal sealed class OwnerTransactions(IReservableOwner owner)
 
         if (unreserve.IsStale)
         {
-            owner.Lose();
+            owner.LoseBallot();
         }
         else if (_undecided is { Record.IsJoint: true })
         {
@@ -178,6 +178,33 @@ internal sealed class OwnerTransactions(IReservableOwner owner)
     }
 
     // What earlier owners have left unfinished.
+
+    /// <summary>
+    /// Whether phase 1 has met any sign of a transaction. If not, <see cref="FindUnfinished"/> would change nothing.
+    /// </summary>
+    public static bool MayFindUnfinished(ObjectPhase1 promises, long covered, ExecutionKnown learned)
+    {
+        if (learned.Tie is not null)
+        {
+            return true;
+        }
+
+        // The learner has already executed all that phase 1 found, so it must be asked again after the recovery.
+        if (learned.Executed > covered && learned.Executed >= promises.Last)
+        {
+            return true;
+        }
+
+        for (var slot = covered + 1; slot <= promises.LastVoted; slot++)
+        {
+            if (promises.VoteIn(slot)?.Share is not null)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Call this between the phases. It removes the votes that conflict with a two-phase commit.</summary>
     /// <param name="covered">The last slot that is not proposed again.</param>
@@ -271,7 +298,7 @@ internal sealed class OwnerTransactions(IReservableOwner owner)
 
         if (!IsReserved && _tie.IsOvertaken(slots, known))
         {
-            owner.Lose();
+            owner.LoseBallot();
         }
         else if (_tie.TryUpdate(slots, known, IsReserved))
         {
