@@ -24,11 +24,14 @@ namespace Paxi.Actors.Gateway;
 // At each gateway, the request passes through these stages. Each stage owns its queues and timers, and may answer some
 // commands itself.
 //
-//   1. Validation  refuses a malformed block, and defers a large one while too many others are unanswered
+//   1. Validation  refuses a block that is malformed or was encoded for another kind of state machine, and defers a
+//                  large one while too many others are unanswered
 //   2. Watches     holds the reads of watches until a key changes; they continue at stage 4
 //   3. Quota       refuses writes for which the store has no room
 //   4. Admission   refuses commands that the protocol or the state machine cannot execute
 //   5. Routing     passes the block to the local protocol or to another gateway, or holds it until there is a leader
+//
+// Serve runs the stages 1 and 2. Each later stage calls the next itself, because it may hold a block for a while.
 
 /// <summary>The replica's entry point for clients. Each epoch (a membership configuration) has a new one.</summary>
 internal sealed class GatewayActor : UntypedActor, IWithTimers
@@ -66,7 +69,8 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
         };
         _scans = new RangeScans(context, protocol.Promises, _replies, this, Context);
 
-        // The stages are created from the last to the first, because each passes its blocks to a later one.
+        // The stages are created from the last to the first, because each is given the stage that follows it:
+        // the quota and the watches pass their blocks to the admission, and the admission to the router.
         _router = new RequestRouter(context, protocol, _replies, _telemetry, this, Context);
         _admission = context.MachineMonitor is { } customMachine
             ? new CommandAdmission(context, protocol, customMachine, _router, this, Context)
@@ -88,13 +92,18 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
     {
         if (!protocol.Promises.TakesCopies)
         {
-            // The router will need the state machine to remove duplicate writes, and this getter creates it. The last
-            // instance created counts as the replica's, so it must be created before a role creates another.
-            _ = context.OwnStateMachine;
+            // The router will need a state machine to remove duplicate writes.
+            CreateOwnStateMachine(context);
         }
 
         return Akka.Actor.Props.Create(() => new GatewayActor(context, protocol, transport));
     }
+
+    /// <summary>
+    /// The context creates this instance on its first use. That must happen before a role creates another, because the
+    /// last instance created counts as the replica's.
+    /// </summary>
+    private static void CreateOwnStateMachine(ReplicaContext context) => _ = context.OwnStateMachine;
 
     protected override void PreStart()
     {
@@ -194,19 +203,13 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
     /// <param name="machine">The kind of state machine for which the client has encoded the commands.</param>
     private void Serve(IncomingBatch batch, MachineKind machine)
     {
-        // A peer's block is validated too, because a malformed block that was decided would stop every replica.
-        if (!BatchReader.TryValidate(batch, out var error) || !_readModes.Offers(batch.Mode))
-        {
-            _log.Debug("refused a request of session {0}: {1}", batch.Session, error ?? $"no {batch.Mode} reads");
-            _router.Refuse(batch, RefusalReason.Unsupported, _router.Leader);
-            return;
-        }
-
-        if (_admission.TryAnswerForOtherMachine(batch, machine) || !_largeRequests.TryAdmit(batch))
+        // Stage 1.
+        if (!Validate(batch, machine))
         {
             return;
         }
 
+        // Stage 2.
         batch = _readModes.InAvailableMode(batch);
         var remaining = _watches is null ? batch : _watches.HoldReads(batch);
         if (remaining is null)
@@ -217,9 +220,36 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
         _replies.Sample(remaining);
         _telemetry.RecordArrival(remaining, remaining.Mode);
 
-        // Each of the remaining stages calls the next one with the commands that it admits.
-        var nextStage = _quota ?? _admission;
-        nextStage.Admit(remaining);
+        if (_quota is not null)
+        {
+            // Stage 3, which calls stage 4.
+            _quota.Admit(remaining);
+        }
+        else
+        {
+            // Stage 4, which calls stage 5.
+            _admission.Admit(remaining);
+        }
+    }
+
+    /// <returns>Whether the block continues. If not, it has been answered or deferred.</returns>
+    private bool Validate(IncomingBatch batch, MachineKind machine)
+    {
+        // A peer's block is validated too, because a malformed block that was decided would stop every replica.
+        if (!BatchReader.TryValidate(batch, out var error) || !_readModes.Offers(batch.Mode))
+        {
+            _log.Debug("refused a request of session {0}: {1}", batch.Session, error ?? $"no {batch.Mode} reads");
+            _router.Refuse(batch, RefusalReason.Unsupported, _router.Leader);
+            return false;
+        }
+
+        // The admission knows the kind of state machine. This must be checked before the watches decode the commands.
+        if (_admission.TryAnswerForOtherMachine(batch, machine))
+        {
+            return false;
+        }
+
+        return _largeRequests.TryAdmit(batch);
     }
 
     private void OnForwardReplies(ClientReplies replies)
