@@ -49,12 +49,6 @@ internal sealed record RollCall : INoSerializationVerificationNeeded
     public static readonly TimeSpan Duration = TimeSpan.FromSeconds(3);
 }
 
-/// <summary><see cref="MachineActor"/> → gateway: a heartbeat has arrived during a <see cref="RollCall"/>.</summary>
-internal sealed record RollCallAnswered : INoSerializationVerificationNeeded, IAdmissionMessage
-{
-    public static readonly RollCallAnswered Instance = new();
-}
-
 /// <summary><see cref="MachineActor"/> → learner: these voters are a majority, and have another state.</summary>
 internal sealed record Outvoted(ReplicaId[] Voters) : INoSerializationVerificationNeeded;
 

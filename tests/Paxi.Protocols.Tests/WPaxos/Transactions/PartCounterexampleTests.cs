@@ -11,8 +11,9 @@ using Plants = System.Collections.Generic.IReadOnlyDictionary<string, Paxi.Proto
 namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>
-/// Why each rule of "Transactions" in <c>TransactionMessages.cs</c> is needed. Each schedule passes on the correct code, and
-/// fails a check with its planted bug. At its start, 1.1 owns the keys a and b, and both have the value 1 in slot 1.
+/// Why each rule of "Transactions" in <c>TransactionMessages.cs</c> is needed. Each schedule passes on the correct
+/// code, and fails a check with its planted bug. At its start, 1.1 owns the keys a and b, and both have the value 1 in
+/// slot 1.
 /// </summary>
 [Trait("Category", "medium")]
 public sealed class PartCounterexampleTests
