@@ -154,7 +154,7 @@ internal sealed class ClientTransactions(
 
     /// <summary>
     /// A nearby client that has just been answered often sends its next transaction at once. That would narrowly miss
-    /// the next group, and take two rounds. So a group that is already waiting begins a fraction of a round later.
+    /// the next group, and take two rounds. So the next group on contended objects begins a fraction of a round later.
     /// </summary>
     public void DelayNextGroup(ClientTransaction answered)
     {

@@ -76,8 +76,13 @@ internal sealed class TransactionQueue
         }
     }
 
-    /// <summary>Keeps the group's objects until <see cref="FreeKept"/>, if a transaction waits for one.</summary>
-    public bool TryKeepOccupied(ClientTransaction group) => Array.Exists(group.Objects, IsWanted) && _kept.Add(group);
+    /// <summary>Keeps the group's objects until <see cref="FreeKept"/>, if transactions compete for them.</summary>
+    public bool TryKeepOccupied(ClientTransaction group)
+    {
+        // Even if none waits, the first client of a group to return would begin alone, and delay the others by a round.
+        var isContended = group.Requests.Length > 1 || Array.Exists(group.Objects, IsWanted);
+        return isContended && _kept.Add(group);
+    }
 
     public void FreeKept(ClientTransaction group)
     {
