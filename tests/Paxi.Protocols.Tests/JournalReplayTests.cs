@@ -144,6 +144,7 @@ public sealed class JournalReplayTests
         using var cluster = new PlainCluster("m2paxos", 1, 3);
         cluster.Do(cluster.Replicas[0], new Transact([Set("a", "new"), Set("b", "new"), Set("c", "new")]));
         var node = cluster[cluster.Replicas[0]];
+        node.Disk.Store(JournalLogs.FoldVotes(node.Store));
         var parts = WPaxosJournal.ReadVotes(node.Store).Select(static vote => vote.Proposal).ToList();
         Assert.Equal([ShareKind.Part, ShareKind.Part, ShareKind.Part], parts.Select(static part => part.Share!.Kind));
         foreach (var part in parts.Where(part => part.Place.Object == new ObjectKey(executed)))

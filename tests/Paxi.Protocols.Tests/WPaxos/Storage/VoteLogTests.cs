@@ -23,10 +23,6 @@ public sealed class VoteLogTests() : RoleSpec("acceptor", protocol: WPaxosProtoc
         Assert.Equal(firstBytes == Small ? 1 : 0, Node.Disk.Count(JournalLogs.VoteLogTable));
         Vote(counter: 2, laterBytes);
 
-        // A replica folds the log before it starts its roles.
-        World.Adopt();
-        Node.Store.Commit(JournalLogs.FoldVotes(Node.Store), Assert.Null);
-        Advance(5);
         CrashAndStart();
         Receive(new Prepare(Third, s_key, Ballot(3, Third), 1));
         Advance(5);
