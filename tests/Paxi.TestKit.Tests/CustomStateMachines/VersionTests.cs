@@ -192,9 +192,10 @@ public sealed class VersionTests
             Assert.Equal("1", files.Do("touch a", at: "3.1"));
         }
 
-        files.Wait(1);
+        // A replica that restarts at once has not stored the commands as executed, and gets a peer's state.
         if (found != FromPeer)
         {
+            files.Wait(1);
             files.Cluster.Node("1.1").Crash();
             files.Cluster.Node("2.1").Crash();
         }
