@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Paxi.Tests;
 
 namespace Paxi.Upgrade;
 
@@ -14,6 +15,7 @@ internal sealed class RevisionCheck(Replicas replicas, string program, string pr
 
     private readonly ConcurrentDictionary<string, long> _watched = new();
     private string _leased = "";
+    private TestProcess? _watch;
 
     private bool IsPerObject => replicas.Algorithm is "wpaxos" or "m2paxos" or "kpaxos" or "vpaxos" or "wankeeper";
 
@@ -27,7 +29,7 @@ internal sealed class RevisionCheck(Replicas replicas, string program, string pr
             async () => (await check.RunAsync("put", LeasedKey, "1", "--ttl", "86400")).Status == 0);
         check._leased = await check.ReadLeasedAsync();
         string[] start = check.IsPerObject ? [] : ["--from", "1"];
-        replicas.Run(program, ["watch", prefix, "--prefix", .. start], check.Note);
+        check._watch = replicas.Run(program, ["watch", prefix, "--prefix", .. start], check.Note);
         return check;
     }
 
@@ -37,6 +39,11 @@ internal sealed class RevisionCheck(Replicas replicas, string program, string pr
         if (written.Count == 0)
         {
             progress.Problem("no watched key was written");
+        }
+
+        if (_watch is { HasExited: true })
+        {
+            throw new UpgradeException($"the old program's watch has exited: {string.Join(" | ", _watch.Errors)}");
         }
 
         await Replicas.UntilAsync("the old program's watch reports every acknowledged write",
