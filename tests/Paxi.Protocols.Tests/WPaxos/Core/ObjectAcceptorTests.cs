@@ -23,6 +23,10 @@ public sealed class ObjectAcceptorTests() : RoleSpec("acceptor", protocol: WPaxo
         Tell(new Checkpointed([new Place(s_key, Ballot(2, Third), 1)]));
         Advance(5);
         Assert.Equal((1, 2, "2"), Promise(4));
+
+        // A dropped vote stays in the vote log until that is cut.
+        Tell(CutVoteLog.Instance);
+        Advance(5);
         CrashAndStart();
         Assert.Equal((0, 0, "2"), Promise(5));
     }
