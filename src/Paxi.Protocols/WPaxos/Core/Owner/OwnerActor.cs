@@ -53,7 +53,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
 
     public WaitingRequests Waiting { get; } = new();
 
-    /// <summary>The owner's part in transactions over several objects. Plain writes leave it null.</summary>
+    /// <summary>The owner's part in transactions over several objects. It is null until it may be needed.</summary>
     public OwnerTransactions? Transactions { get; private set; }
 
     /// <summary>The owner's part in the garbage collection of sessions. It is null until it is needed.</summary>

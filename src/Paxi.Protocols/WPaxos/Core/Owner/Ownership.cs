@@ -9,7 +9,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <para>
 /// Two other mechanisms use slots too. A transaction over several objects can hold the proposals back until it is
 /// finished, and the garbage collection of sessions occasionally needs a slot. Neither takes part in a plain write,
-/// for which the owner's <c>Transactions</c> and <c>Sweep</c> are null.
+/// so the owner's <c>Transactions</c> and <c>Sweep</c> are usually null.
 /// </para>
 /// </summary>
 internal sealed class Ownership : OwnerState
