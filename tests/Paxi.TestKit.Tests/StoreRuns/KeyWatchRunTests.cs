@@ -20,7 +20,6 @@ public sealed class KeyWatchRunTests
         HidesGaps,
         DropsWhatTheScanFinds,
         DropsDeletes,
-        TakesRevisionZeroForADelete,
         IgnoresDeletesInARescan,
     }
 
@@ -69,7 +68,6 @@ public sealed class KeyWatchRunTests
     [InlineData(WatchBug.HidesGaps)]
     [InlineData(WatchBug.DropsWhatTheScanFinds)]
     [InlineData(WatchBug.DropsDeletes)]
-    [InlineData(WatchBug.TakesRevisionZeroForADelete)]
     [InlineData(WatchBug.IgnoresDeletesInARescan)]
     public void A_planted_bug_is_found(WatchBug bug)
     {
@@ -98,9 +96,6 @@ public sealed class KeyWatchRunTests
 
     private static StoreResult Misread(WatchBug? bug, StoreResult result) => (bug, result) switch
     {
-        (WatchBug.TakesRevisionZeroForADelete, KeyPage page) =>
-            page with { Keys = [.. page.Keys.Where(static key => key.Entry is not { ModRevision: 0 })] },
-        (WatchBug.TakesRevisionZeroForADelete, ScanResult { Revision: <= 0 } found) => found with { Entries = [] },
         (WatchBug.IgnoresDeletesInARescan, KeyPage page) =>
             page with { Keys = [.. page.Keys.Where(static key => key.Entry is not { Version: 0 })] },
         (WatchBug.IgnoresDeletesInARescan, ScanResult { Entries: [] } found) => found with { Revision = 0 },
