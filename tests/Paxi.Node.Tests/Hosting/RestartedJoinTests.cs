@@ -11,6 +11,8 @@ namespace Paxi.Node.Tests.Hosting;
 /// <summary>A node with <c>--join</c> starts on the journal of an earlier attempt.</summary>
 public sealed class RestartedJoinTests
 {
+    private const ulong JournalId = 12;
+
     [Fact]
     public async Task A_fixed_setting_can_be_corrected_until_the_replica_votes()
     {
@@ -43,7 +45,11 @@ public sealed class RestartedJoinTests
         await using var cluster = new TestCluster(2);
         var deployment = Deployment.Of(cluster.Settings);
         var (voter, self) = (cluster.Settings.Replicas[0], cluster.Settings.Replicas[1]);
-        var before = new Epoch(1, [voter.Id]);
+        var before = new Epoch(1, [voter.Id])
+        {
+            Identity = new DeploymentIdentity(id: 7, since: 1, [new(voter.Id, JournalId + 1), new(self.Id, JournalId)]),
+            Level = Epoch.HighestLevel,
+        };
         Store(deployment, self, before.ToJoint([voter.Id, self.Id]));
         using var stop = new CancellationTokenSource();
 
@@ -97,6 +103,6 @@ public sealed class RestartedJoinTests
     private static void Store(Deployment deployment, ReplicaAddress self, Epoch epoch)
     {
         using var store = NodeStores.Open(deployment, [self])[0];
-        store.Commit([EpochJournal.Decided(epoch)], static _ => { });
+        store.Commit([EpochJournal.Named(JournalId), EpochJournal.Decided(epoch)], static _ => { });
     }
 }
