@@ -142,11 +142,13 @@ public sealed class ScanTests
     [Trait("Category", "swarm")]
     public async Task A_key_that_is_read_by_itself_has_the_same_entry(string algorithm, string settings)
     {
-        using var store = Filled(algorithm, settings);
+        var hasKeyLogs = ProtocolList.Find(algorithm).Promises.HasKeyLogs;
+        using var store = Filled(algorithm, hasKeyLogs ? $"store.revisions = off\n{settings}" : settings);
         var (reader, unsettled) = (Reader(store), ReaderOfUnsettledKeys(ClientIn(store, Asked.Zone)));
         await CompareAsync();
-        if (store.Cluster.Protocol.Promises.HasKeyLogs)
+        if (hasKeyLogs)
         {
+            store.RestartWithRevisions();
             store.Do<PutResult>(new Put(Job(1), "counted"u8.ToArray()));
             store.Advance(2);
             Assert.Equal(2, (await unsettled.ScanPageAsync(new Scan(Jobs), default)).Entries[1].ModRevision);
