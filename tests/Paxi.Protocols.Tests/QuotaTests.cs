@@ -64,7 +64,9 @@ public sealed class QuotaTests
     {
         using var cluster = Start(name);
         var client = cluster.AddClient();
-        var (written, refusal) = Fill(client);
+
+        // A gateway learns of other zones' writes late. The test of a burst covers writes without a pause.
+        var (written, refusal) = Fill(client, () => cluster.World.Advance(TimeSpan.FromMilliseconds(50)));
         Assert.InRange(written, 8, 24);
         Assert.Equal(Outcome.Failed, refusal.Outcome);
         Assert.Matches(@"the store is full: replica \S+ uses [\d.]+ KiB of its quota of 200 KiB", refusal.Error);
@@ -338,10 +340,11 @@ public sealed class QuotaTests
     private static Set Large(string key, int bytes = ValueBytes) =>
         new(key, Encoding.UTF8.GetBytes(key.PadRight(bytes)));
 
-    private static (int Written, Reply Refusal) Fill(SimulatedClient client)
+    private static (int Written, Reply Refusal) Fill(SimulatedClient client, Action? beforeEach = null)
     {
         for (var written = 0; ; written++)
         {
+            beforeEach?.Invoke();
             if (client.Execute(Large($"k{written}")) is var reply && (reply.Outcome != Outcome.Done || written == 100))
             {
                 return (written, reply);
