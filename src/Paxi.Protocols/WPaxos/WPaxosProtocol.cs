@@ -127,6 +127,7 @@ internal sealed class WPaxosProtocol : IProtocol
         WPaxosWire.Register(registry);
         TransactionWire.Register(registry);
         ReadWire.Register(registry);
+        RangeWire.Register(registry);
         CatchUpWire.Register(registry);
         SyncWire.Register(registry);
         if (Promises.ErasesKeys)

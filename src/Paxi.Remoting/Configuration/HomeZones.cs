@@ -69,13 +69,16 @@ internal sealed class HomeZones
     }
 
     /// <summary>The zone of the key's longest prefix; null if no prefix matches.</summary>
-    public ushort? ZoneOf(ReadOnlySpan<byte> key)
+    public ushort? ZoneOf(ReadOnlySpan<byte> key) => HomeOf(key)?.Zone;
+
+    /// <summary>The key's longest prefix with its zone; null if no prefix matches.</summary>
+    public (byte[] Prefix, ushort Zone)? HomeOf(ReadOnlySpan<byte> key)
     {
-        foreach (var (prefix, zone) in _byLength)
+        foreach (var home in _byLength)
         {
-            if (key.StartsWith(prefix))
+            if (key.StartsWith(home.Prefix))
             {
-                return zone;
+                return home;
             }
         }
 

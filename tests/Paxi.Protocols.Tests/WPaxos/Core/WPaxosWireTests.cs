@@ -64,6 +64,23 @@ public sealed class WPaxosWireTests : IDisposable
     }
 
     [Fact]
+    public void Ranges_follow_the_released_forms_of_confirmations_and_holdings() => s_places.ForAll(100, places =>
+    {
+        var (confirmed, holdings) = (Samples().OfType<Confirmed>().First(), Samples().OfType<Holdings>().First());
+        (IWireMessage, IWireMessage)[] pairs =
+        [
+            (confirmed, confirmed with { InRanges = [.. places.Select(static (place, at) => (at, place.Ballot))] }),
+            (holdings, holdings with { Ranges = [.. places.Select(static at => new RangeBallot(at.Object, at.Ballot))] }),
+        ];
+        foreach (var (plain, withRanges) in pairs)
+        {
+            Assert.Equal(Body(plain), Body(withRanges)[..Body(plain).Length]);
+            Assert.Equal(Text(withRanges), Text(Read(Frame(withRanges))));
+            Assert.InRange(Body(withRanges).Length, 0, withRanges.SizeHint);
+        }
+    });
+
+    [Fact]
     public void Lease_holders_follow_the_released_form_of_a_promise() => Gen.ULong.ForAll(100, bits =>
     {
         var plain = Samples().OfType<Promise>().First();
@@ -248,6 +265,9 @@ public sealed class WPaxosWireTests : IDisposable
             new Accepted(s_from, ulong.MaxValue, 12, [new Refused(1, key, low), new Refused(2, other, high)]),
             new Confirm(s_from, ulong.MaxValue, 13, places),
             new Confirmed(s_from, ulong.MaxValue, 13, [new Refused(1, other, high)]),
+            new PrepareRange(s_from, new(other, high)),
+            new RangePromise(s_from, new(key, low), KeyFilter.FromBits([1, 2, 4, 8])!),
+            new HigherRange(s_from, new(default, low)),
             new Renew(s_from, ulong.MaxValue, TimeSpan.MaxValue, ulong.MaxValue, 16),
             new Renewed(s_from, ulong.MaxValue, TimeSpan.MaxValue, ulong.MaxValue, 16, places),
             new ReleaseLease(s_from, ulong.MaxValue),
@@ -329,6 +349,7 @@ public sealed class WPaxosWireTests : IDisposable
         null => "null",
         ReadOnlyMemory<byte> bytes => Convert.ToHexString(bytes.Span),
         ObjectKey key => key.ToString(),
+        KeyFilter filter => Convert.ToHexString(filter.Bits),
         ErasedSessions sessions => $"{sessions.Floor} {sessions.Count} {sessions.HighestOf(8)}",
         Batch batch => $"{batch.Count}:{Convert.ToHexString(batch.Payload.Span)}",
         IEnumerable list and not string => $"[{string.Join(",", list.Cast<object?>().Select(Text))}]",

@@ -27,6 +27,7 @@ internal sealed class AcceptorActor : RoleActor
     private readonly VoteLimit _limit;
 
     // The acceptor's part in each addition to the paper.
+    private readonly AcceptorRanges _ranges;
     private readonly AcceptorReads _reads;
     private readonly AcceptorStorage _storage;
     private readonly AcceptorCatchUp _catchUp;
@@ -46,6 +47,7 @@ internal sealed class AcceptorActor : RoleActor
         _catchUp = new AcceptorCatchUp(context, options, table, this, clock, Self);
         _storage = new AcceptorStorage(context, options, table, _catchUp.Undecided, this, Self);
         _state = new AcceptorState(context, table, _storage, _catchUp.Undecided, leases, Self);
+        _ranges = new AcceptorRanges(context, _state, _storage, Self);
         _sweep = new AcceptorSweep(context, table, _storage, leases);
         _reads = new AcceptorReads(context, _state, _sweep.Frozen, leases, clock, Self)
         {
@@ -103,7 +105,8 @@ internal sealed class AcceptorActor : RoleActor
             // Phase 1. A local owner actor first asks for the highest ballot, so that it can choose a higher one.
             case ObjectQuery query:
                 var known = _state.Table.Find(query.Object);
-                Sender.Tell(new ObjectKnown(query.Object, known.Ballot, known.Decided));
+                var floor = _state.Floors.Of(query.Object).Ballot;
+                Sender.Tell(new ObjectKnown(query.Object, known.Ballot, known.Decided, floor));
                 break;
             case Prepare prepare:
                 _voter.OnPrepare(prepare);
@@ -112,6 +115,9 @@ internal sealed class AcceptorActor : RoleActor
             // The additions to the paper. A KeysQuery is a read of many keys, for a scan or a backup.
             case IReadMessage or KeysQuery:
                 _reads.Receive(message, Sender);
+                break;
+            case IRangeMessage range:
+                _ranges.Receive(range);
                 break;
             case IStorageMessage storage:
                 _storage.Receive(storage);
@@ -158,6 +164,9 @@ internal sealed class AcceptorActor : RoleActor
                 break;
             case Prepare prepare:
                 _voter.OnPromiseDurable(prepare, _reads.LeaseHolders);
+                break;
+            case PrepareRange prepare:
+                _ranges.OnPromiseDurable(prepare);
                 break;
             case Adopted adopted:
                 _membership.OnDurable(adopted);

@@ -42,6 +42,12 @@ internal sealed class ObjectVoter(
             return;
         }
 
+        if (state.RefuseBelowFloor(prepare.Object, prepare.Ballot) is { } aboveFloor)
+        {
+            Reject(prepare, aboveFloor);
+            return;
+        }
+
         // The same ballot arrives again in a retransmission, and in the request for the next chunk of votes.
         var isRepeated = prepare.Ballot == row.Ballot && row.IsPromised;
         storage.Persist(isRepeated ? [] : [state.Promise(ref row, prepare.Object, prepare.Ballot)], prepare);
@@ -91,6 +97,12 @@ internal sealed class ObjectVoter(
             {
                 Rejected++;
                 (refused ??= []).Add(new Refused(index, proposal.Place.Object, row.Ballot));
+            }
+            else if (row.Ballot.IsZero
+                && state.RefuseBelowFloor(proposal.Place.Object, proposal.Place.Ballot) is { } aboveFloor)
+            {
+                Rejected++;
+                (refused ??= []).Add(new Refused(index, proposal.Place.Object, aboveFloor));
             }
             else if (frozen.AreNamedBy(proposal))
             {

@@ -20,6 +20,9 @@ internal sealed class AcceptorState(
 
     public AcceptorTable Table => table;
 
+    /// <summary>The promises for ranges of keys (RangeMessages.cs).</summary>
+    public RangeFloors Floors { get; private set; } = RangeJournal.Read(context.Store);
+
     /// <summary>The number of messages, or parts of them, that were ignored because they are invalid.</summary>
     public long InvalidCount { get; set; }
 
@@ -41,6 +44,39 @@ internal sealed class AcceptorState(
         RaiseBallot(ref row, key, ballot);
         row.Promise(ballot);
         return WPaxosJournal.Promised(key, ballot);
+    }
+
+    /// <summary>Makes the promises in memory, and returns the writes that the caller must persist.</summary>
+    public List<JournalWrite> PromiseRanges(IReadOnlyList<RangeBallot> ranges)
+    {
+        var before = Floors;
+        Floors = before.With(ranges);
+        if (Floors == before)
+        {
+            return [];
+        }
+
+        context.Role(WPaxosRoles.Owners).Tell(new FloorsChanged(Floors), self);
+        return [RangeJournal.Promised(Floors)];
+    }
+
+    /// <summary>
+    /// Checks a ballot against the key's floor. If it is too low, its owner's acceptor is told of the range.
+    /// </summary>
+    /// <returns>
+    /// The ballot for the refusal; null if the floor allows this one. It belongs to the same replica, which then
+    /// repeats phase 1. The range's own ballot would make that replica take its holder for the key's owner.
+    /// </returns>
+    public Ballot? RefuseBelowFloor(ObjectKey key, Ballot ballot)
+    {
+        var floor = Floors.Of(key);
+        if (ballot >= floor.Ballot)
+        {
+            return null;
+        }
+
+        context.Links.Send(ballot.Owner, new HigherRange(context.Self, floor));
+        return floor.Ballot.Next(ballot.Owner);
     }
 
     /// <summary>Casts the vote in memory. The caller must then persist the writes, even if there are none.</summary>

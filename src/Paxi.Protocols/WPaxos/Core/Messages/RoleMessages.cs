@@ -32,7 +32,9 @@ internal sealed record ObjectQuery(ObjectKey Object) : INoSerializationVerificat
 /// <summary>
 /// The highest ballot that the acceptor has promised or seen, and the last slot up to which everything is decided.
 /// </summary>
-internal sealed record ObjectKnown(ObjectKey Object, Ballot Ballot, long Decided) : INoSerializationVerificationNeeded;
+/// <param name="Floor">The highest ballot of a range with the object. It does not make its owner the object's.</param>
+internal sealed record ObjectKnown(ObjectKey Object, Ballot Ballot, long Decided, Ballot Floor = default)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Acceptor or learner → router: a ballot higher than any before was seen for this object, so its owner may have

@@ -71,6 +71,7 @@ namespace Paxi.Protocols.WPaxos;
 // the previous owner's lease (Reads/). Each folder adds one mechanism, and all but Backups/ begin the files in their
 // Messages/ with the steps and the proof:
 //
+//   Ranges/         phase 1 for all new keys with a prefix at once
 //   Reads/          reads without a slot, and leases
 //   Transactions/   atomic commands over several objects
 //   CatchUp/        failure detection, and fetching the objects whose decisions a replica has missed

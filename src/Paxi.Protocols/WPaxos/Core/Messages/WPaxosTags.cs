@@ -52,4 +52,7 @@ internal static class WPaxosTags
 
     public const byte Claims = 116;
     public const byte StatePart = 117;
+    public const byte PrepareRange = 124;
+    public const byte RangePromise = 125;
+    public const byte HigherRange = 126;
 }

@@ -277,7 +277,8 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
             return;
         }
 
-        if (_highest.Counter + 1 >= Ballot.LargestCounter)
+        var toExceed = Ballot.Max(_highest, known.Floor);
+        if (toExceed.Counter + 1 >= Ballot.LargestCounter)
         {
             // No higher ballot is left.
             DropRequestsAndResign();
@@ -285,7 +286,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IReservableOwner
         }
 
         var previous = _highest;
-        _highest = previous.Next(Start.Context.Self);
+        _highest = toExceed.Next(Start.Context.Self);
         _state = Preparing.Begin(this, _highest, previous, known.Decided);
     }
 

@@ -11,7 +11,8 @@ namespace Paxi.Protocols.WPaxos;
 /// winner, routes the requests of an actor that has lost, and takes the objects that other replicas hand over.
 /// </summary>
 internal sealed class OwnershipChanges(
-    RouterContext router, OwnerPool owners, Routes routes, Coordinator coordinator, OrderlyStop stop)
+    RouterContext router, OwnerPool owners, Routes routes, Coordinator coordinator, OrderlyStop stop,
+    RouterRanges ranges)
 {
     /// <summary>
     /// How many times a replica takes an object back for one request. Two replicas that each have a duplicate at the
@@ -96,7 +97,11 @@ internal sealed class OwnershipChanges(
             router.Replica.LastMove.Value = new ObjectMove(won.Object, won.Before.Owner);
         }
 
-        if (!won.Before.IsZero && router.Quorums.IndexOf(won.Before.Owner) < 0)
+        if (won.Before.IsZero)
+        {
+            ranges.OnCreated(won.Object, router.Self);
+        }
+        else if (router.Quorums.IndexOf(won.Before.Owner) < 0)
         {
             router.Counts.Inherited.Add();
         }
@@ -136,7 +141,7 @@ internal sealed class OwnershipChanges(
         switch (message)
         {
             case BallotSeen seen:
-                owners.SeeBallot(seen.Object, seen.Ballot);
+                OnBallotSeen(seen);
                 break;
             case Reject reject:
                 OnReject(reject);
@@ -162,6 +167,16 @@ internal sealed class OwnershipChanges(
             default:
                 throw new UnreachableException($"{message.GetType().Name} is not a message for the router");
         }
+    }
+
+    private void OnBallotSeen(BallotSeen seen)
+    {
+        if (owners.Table[seen.Object].Ballot.IsZero)
+        {
+            ranges.OnCreated(seen.Object, seen.Ballot.Owner);
+        }
+
+        owners.SeeBallot(seen.Object, seen.Ballot);
     }
 
     private void OnReject(Reject reject)

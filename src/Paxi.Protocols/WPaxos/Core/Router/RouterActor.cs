@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Common;
@@ -37,6 +38,7 @@ internal sealed class RouterActor : RoleActor
     private readonly Announcer _announcer;
 
     // The router's part in each of the other mechanisms.
+    private readonly RouterRanges _ranges;
     private readonly RouterReads _reads;
     private readonly Coordinator _transactions;
     private readonly RouterMoves _moves;
@@ -55,14 +57,15 @@ internal sealed class RouterActor : RoleActor
         _owners = new OwnerPool(_router, Context) { Table = retained?.Table ?? new() };
         _announcer = new Announcer(_router);
         _sweep = new RouterSweep(context, _owners, options.Sessions.MaxSessions);
-        _reads = new RouterReads(_router, _owners, RouteReadAgain);
+        _ranges = new RouterRanges(_router);
+        _reads = new RouterReads(_router, _owners, RouteReadAgain, ForwardRead);
         _moves = new RouterMoves(_router, _owners.Table, splitter.StaysWithHolder, reservations.IsReserved);
         _admission = new RequestAdmission(_router, _owners, splitter, _sweep, _moves, Route);
         _routes = new Routes(_router, _owners, _reads, _moves);
         _transactions = new Coordinator(_router, _owners, _routes, reservations, _moves);
         _votes = new VoteRounds(_router, _owners, _announcer, _reads.Leases.OnVoted, _transactions.OnPartVoted);
         _stop = new OrderlyStop(_router, _owners, _transactions, _votes, _announcer, _reads.Leases);
-        _ownership = new OwnershipChanges(_router, _owners, _routes, _transactions, _stop);
+        _ownership = new OwnershipChanges(_router, _owners, _routes, _transactions, _stop, _ranges);
         _catchUp = new RouterCatchUp(_router, _owners, _routes);
         retained?.Restore(_router, _reads, _moves);
         _owners.ReportOwned();
@@ -103,6 +106,11 @@ internal sealed class RouterActor : RoleActor
             // Ownership also changes by a higher ballot or a handover, and an idle child is stopped or reused.
             case IOwnershipMessage or OwnerQuery:
                 _ownership.Receive(message, Sender);
+                break;
+
+            // One phase 1 for a range lets this replica create the keys in it without their own.
+            case IRangeMessage range:
+                _ranges.Receive(range);
                 break;
 
             // Reads need no slot, because a quorum or a lease confirms them.
@@ -167,6 +175,8 @@ internal sealed class RouterActor : RoleActor
     /// <summary>Routes a read that the acceptors did not confirm, so that an owner serves it.</summary>
     private void RouteReadAgain(ObjectKey key, OwnedRequest read, bool hasLost) => _routes.Route(key, read, hasLost);
 
+    private void ForwardRead(ReplicaId to, OwnedRequest read) => _routes.Forward(to, read);
+
     private void OnReadMessage(IReadMessage message)
     {
         _reads.Receive(message);
@@ -207,6 +217,7 @@ internal sealed class RouterActor : RoleActor
         _moves.ReportDemand();
         _router.Neighbours.ChooseTargets();
         _votes.Retransmit();
+        _ranges.OnTick();
         _reads.OnTick();
         _announcer.OnTick();
         _transactions.OnTick();
@@ -228,6 +239,6 @@ internal sealed class RouterActor : RoleActor
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Owners,
     [
         .. _owners.Status(), .. _votes.Status(), .. _reads.Status(), .. _admission.Status(), .. _ownership.Status(),
-        .. _moves.Status(), .. _transactions.Status(), .. _router.Counts.Status(),
+        .. _ranges.Status(), .. _moves.Status(), .. _transactions.Status(), .. _router.Counts.Status(),
     ]);
 }

@@ -63,6 +63,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent)
             return found;
         }
 
+        OwnIfInHeldRange(key);
         var row = Table[key];
         var hasFixedOwners = router.FixedOwners is not null;
         var start = new OwnerStart(
@@ -80,6 +81,23 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent)
         }
 
         return added;
+    }
+
+    /// <summary>The phase 1 of a range counts for each of its new keys (rule 4 in RangeMessages.cs).</summary>
+    private void OwnIfInHeldRange(ObjectKey key)
+    {
+        if (!Table[key].Ballot.IsZero || router.Ranges.BallotFor(key) is not { } ballot)
+        {
+            return;
+        }
+
+        Table[key] = OwnerRow.Owned(ballot, decided: 0);
+        router.Counts.FirstTouches.Add();
+        router.Counts.CreatedInRanges++;
+        if (router.Replica.Observer is { Watches: true } observer)
+        {
+            observer.Led(router.Self, observer.LogOf(key), ballot);
+        }
     }
 
     /// <summary>
@@ -214,6 +232,12 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent)
         Table[retire.Object] = row.IsOwned && row.Ballot == retire.Ballot
             ? OwnerRow.Owned(row.Ballot, retire.Decided, retire.HasNewSlot)
             : OwnerRow.Seen(row.Ballot, row.SeenAt);
+        if (Table[retire.Object] is { IsOwned: true, Decided: 0 } && owner.Solicited.IsZero)
+        {
+            // No acceptor knows a key of a range that was never written, so no sweep would erase the row here.
+            router.Replica.Links.Send(router.Self, new Prepare(router.Self, retire.Object, row.Ballot, FirstSlot: 1));
+        }
+
         Waiting -= owner.Waiting;
         Table.Remove(owner);
         if (retire.IsReusable && _spares.Count < MaxSpares)

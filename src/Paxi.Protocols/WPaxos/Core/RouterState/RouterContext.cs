@@ -29,6 +29,7 @@ internal sealed class RouterContext
         _keys = replica.KeyQuorums;
         Neighbours = new Neighbours(replica.Self, _keys, options.ElectionTimeout, options.IsThrifty);
         Contended = new ContendedObjects(this);
+        Ranges = new HeldRanges(replica);
         Probe = new DistanceProbe(this);
         Flusher = new Flusher(timers, Actor);
         Counts = new RouterCounts(replica.Self);
@@ -48,6 +49,8 @@ internal sealed class RouterContext
     public Neighbours Neighbours { get; }
 
     public ContendedObjects Contended { get; }
+
+    public HeldRanges Ranges { get; }
 
     public DistanceProbe Probe { get; }
 
@@ -80,6 +83,10 @@ internal sealed class RouterContext
     /// <summary>A replica of the object's home zone that can take it; null if there is none, or no home.</summary>
     public ReplicaId? LiveHomeOf(ObjectKey key) =>
         Options.Homes.ZoneOf(key.Span) is { } zone ? VotersOf(key).HeirIn(zone) : null;
+
+    /// <summary>The live replica of this zone, perhaps this one, that has a range with the key; null if none.</summary>
+    public ReplicaId? NearHolderOf(ObjectKey key) => Ranges.RangeOf(key)?.Ballot.Owner is { } holder
+        && VotersOf(key) is var voters && voters.IsNear(holder) && !voters.IsGone(holder) ? holder : null;
 
     public void Tell(string role, object message) => Replica.Role(role).Tell(message, Actor);
 

@@ -38,6 +38,9 @@ internal sealed class RouterCounts(ReplicaId self)
 
     public MinuteWindow RecentSteals { get; } = new();
 
+    /// <summary>The first touches that needed no phase 1.</summary>
+    public long CreatedInRanges { get; set; }
+
     public long Resent { get; set; }
 
     public long Refused { get; set; }

@@ -19,6 +19,7 @@ namespace Paxi.Protocols.WPaxos;
 /// owned here                                          serve
 /// another owner is preferred, or cannot be replaced   forward to it, unless phase 1 has begun here
 /// no live owner, and it belongs in another zone       forward to a replica there, but only as the first hop
+/// no known owner, and a near replica has its range    forward to that replica, but only as the first hop
 /// at the hop limit, and the owner cannot be replaced  drop
 /// otherwise                                           run phase 1
 /// </code>
@@ -184,10 +185,18 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, RouterReads
     public bool StaysWithOwner(ObjectKey key, OwnerRow row, OwnedRequest request) =>
         StaysInZone(key, request) && !router.Neighbours.IsLinkCut(row.Ballot.Owner, request.Asked);
 
-    /// <summary>Returns the <see cref="RemoteSubstitute"/>, to which the caller must forward the request.</summary>
+    /// <summary>
+    /// Returns the <see cref="RemoteSubstitute"/> or else the <see cref="RangeHolder"/>, to which the caller must
+    /// forward the request.
+    /// </summary>
     public ReplicaId? AppointSubstitute(ObjectKey key, OwnedRequest request)
     {
-        if (RemoteSubstitute(key, request) is not { } substitute || !moves.Handovers.TryAwaitSubstitute(key))
+        if (RemoteSubstitute(key, request) is not { } substitute)
+        {
+            return RangeHolder(key, request);
+        }
+
+        if (!moves.Handovers.TryAwaitSubstitute(key))
         {
             return null;
         }
@@ -225,6 +234,14 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, RouterReads
             ?? (ballot.IsZero ? null : router.VotersOf(key).HeirIn(ballot.Owner.Zone));
         return substitute?.Zone == router.Self.Zone ? null : substitute;
     }
+
+    /// <summary>
+    /// Another replica of this zone that can create the key without phase 1; null if there is none. A resend does not
+    /// go there, because that replica may be why the request has timed out.
+    /// </summary>
+    private ReplicaId? RangeHolder(ObjectKey key, OwnedRequest request) =>
+        request is { Hops: 0, IsResend: false } && owners.Table[key].Ballot.IsZero && owners.Table.Find(key) is null
+        && router.NearHolderOf(key) is { } holder && holder != router.Self ? holder : null;
 
     private bool TryReadWithoutOwner(ObjectKey key, OwnedRequest request, KeyVoters voters)
     {

@@ -17,6 +17,9 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
 
     private readonly int _self = group.Quorums.IndexOf(self);
 
+    private readonly bool _spansZones =
+        group.Quorums.Members.Where((_, index) => group.Voters.Contains(index)).Any(member => member.Zone != self.Zone);
+
     /// <summary>The peers that report that they reach no phase-2 quorum of these voters.</summary>
     private VoteSet _withoutQuorum;
 
@@ -95,6 +98,9 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
         .Select(static member => (ReplicaId?)member)
         .FirstOrDefault();
 
+    /// <summary>The one replica that acts for all that are <see cref="IsNear"/>; null if none can.</summary>
+    public ReplicaId? NearestHeir => _spansZones ? HeirIn(self.Zone) : self;
+
     private VoteSet Alive => All.Except(neighbours.Suspected);
 
     /// <summary>
@@ -103,6 +109,9 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// </summary>
     public bool IsGone(ReplicaId id) => (neighbours.IsStopping && id == self)
         || !group.NewVoters.Except(neighbours.Suspected).Except(_withoutQuorum).Contains(Quorums.IndexOf(id));
+
+    /// <summary>Whether that replica is this one, or so near that forwarding to it is faster than a phase 1.</summary>
+    public bool IsNear(ReplicaId id) => _spansZones ? id.Zone == self.Zone : id == self;
 
     /// <summary>Whether that replica can become an owner, as far as it has reported.</summary>
     public bool CanTakeOver(ReplicaId id) => !IsGone(id) && !_withoutPhase1.Contains(Quorums.IndexOf(id));

@@ -43,7 +43,8 @@ internal sealed class AcceptorMembership(
         }
 
         NonVoterCopies.Report(context, request.From);
-        context.Links.Send(request.From, _reader.ReadHoldings(request, AcceptorState.ChunkBytes));
+        var holdings = _reader.ReadHoldings(request, AcceptorState.ChunkBytes);
+        context.Links.Send(request.From, holdings with { Ranges = request.Index == 0 ? state.Floors.Ranges : [] });
     }
 
     private void OnAdopt(Adopt adopt)
@@ -53,11 +54,11 @@ internal sealed class AcceptorMembership(
             return;
         }
 
-        var writes = new List<JournalWrite>();
+        var writes = state.PromiseRanges(adopt.Ranges);
         var uncovered = new List<Place>();
         foreach (var holding in adopt.Objects)
         {
-            AdoptPromise(holding.Object, holding.Ballot, writes);
+            AdoptPromise(holding.Object, BallotToAdopt(holding), writes);
             foreach (var proposal in holding.Votes)
             {
                 AdoptVote(proposal, writes);
@@ -72,6 +73,12 @@ internal sealed class AcceptorMembership(
         // Wait for the journal even without writes, because existing state may still be on its way to the disk.
         storage.Persist(writes, new Adopted(adopt.Token, uncovered));
     }
+
+    /// <summary>Only a decision may give a row its first ballot below the floor (rule 2 in RangeMessages.cs).</summary>
+    private Ballot BallotToAdopt(Holding holding) =>
+        holding is { Ballot.IsZero: false, Truncated: 0 } && _table.Find(holding.Object).Ballot.IsZero
+            ? Ballot.Max(holding.Ballot, state.Floors.Of(holding.Object).Ballot)
+            : holding.Ballot;
 
     /// <summary>Makes the promise durable, even if an equally high ballot had only been seen.</summary>
     private void AdoptPromise(ObjectKey key, Ballot ballot, List<JournalWrite> writes)

@@ -40,7 +40,8 @@ namespace Paxi.Protocols.WPaxos;
 //    old epoch. Otherwise an old, undecided vote could outrank a value that the new voters have decided. Quorums of
 //    different epochs need not intersect, but by (b), a member of P has promised each ballot that won in epoch n. Adopt
 //    stores that promise, and every new phase-1 quorum has a synced member, so c is higher. The same holds for earlier
-//    epochs, because P includes a voter that was synced in the previous change.
+//    epochs, because P includes a voter that was synced in the previous change. A ballot that won for a range is
+//    copied in the same way (RangeMessages.cs).
 // 3. An adopted vote is not acknowledged with Accepted, so adopting decides nothing. It is a real proposal of its
 //    ballot, so the induction over ballots (Paxos Made Simple, section 2.2) still holds if phase 1 selects it.
 // 4. In epoch n + 1, each phase needs quorums of both the old and the new voters. They intersect the quorums of n + 2
@@ -49,9 +50,10 @@ namespace Paxi.Protocols.WPaxos;
 // With placement rules, "old" and "new" are the quorums of the object's old and new rule, and P must meet (a) and (b)
 // for each object whose quorums change.
 //
-// A replica that is not a voter yet does the same with the current voters, to catch up before the change begins. This
-// affects only how long the joint epoch lasts. A voter that did not finish in the joint epoch does it afterwards, so
-// that it can confirm the absence of an object with a phase-2 quorum (AbsenceRounds.cs).
+// A replica that is not a voter yet does the same with the current voters, to catch up before the change begins. That
+// shortens the joint epoch, and keeps it from reusing the ballots of a removed replica with the same ID. A voter that
+// did not finish in the joint epoch does it afterwards, so that it can confirm the absence of an object with a phase-2
+// quorum (AbsenceRounds.cs).
 
 /// <summary>A message about a change of the voters, which a role passes to its part in that.</summary>
 internal interface IMembershipMessage;
@@ -82,7 +84,10 @@ internal sealed record Holdings(
     ReplicaId From, long Round, ulong Start, long Index, long After, long NextIndex, long NextAfter, bool IsLast,
     IReadOnlyList<Holding> Objects) : IWireMessage, IMembershipMessage
 {
-    public int SizeHint => 64 + Objects.Sum(static holding => holding.Size);
+    /// <summary>The acceptor's range promises, in the first chunk. There are none below level 8.</summary>
+    public IReadOnlyList<RangeBallot> Ranges { get; init; } = [];
+
+    public int SizeHint => 64 + Objects.Sum(static holding => holding.Size) + Ranges.Sum(static range => range.Size);
 
     /// <summary>Whether the votes are valid for any replica's ballots, and sorted by slot within each object.</summary>
     public bool AreValid()
@@ -107,7 +112,7 @@ internal sealed record Holdings(
             }
         }
 
-        return NextIndex >= 0 && NextAfter >= 0;
+        return NextIndex >= 0 && NextAfter >= 0 && Ranges.All(static range => range.IsValid);
     }
 }
 
@@ -121,7 +126,10 @@ internal sealed record CopyAdvanced(ReplicaId From, long Round) : IWireMessage, 
 
 /// <summary>Sync → local acceptor: store these promises and votes, and answer with <see cref="Adopted"/>.</summary>
 internal sealed record Adopt(long Token, IReadOnlyList<Holding> Objects)
-    : INoSerializationVerificationNeeded, IMembershipMessage;
+    : INoSerializationVerificationNeeded, IMembershipMessage
+{
+    public IReadOnlyList<RangeBallot> Ranges { get; init; } = [];
+}
 
 /// <summary>Local acceptor → sync: the promises and votes are durable.</summary>
 /// <param name="Uncovered">The places at which the source's durable state is ahead of this replica's.</param>

@@ -35,6 +35,10 @@ internal static class SyncWire
             WritePlace(new Place(holding.Object, holding.Ballot, holding.Truncated), writer);
             WriteProposals(holding.Votes, writer);
         });
+        if (message.Ranges.Count > 0)
+        {
+            RangeWire.WriteRanges(message.Ranges, writer);
+        }
     }
 
     private static Holdings ReadHoldings(ref WireReader reader, ReplicaId from) => new(
@@ -42,5 +46,8 @@ internal static class SyncWire
         reader.Bool(),
         ReadList(ref reader, MinPlaceBytes + 1,
             static (ref reader) =>
-                new Holding(ReadObject(ref reader), reader.Ballot(), reader.VarInt(), ReadProposals(ref reader))));
+                new Holding(ReadObject(ref reader), reader.Ballot(), reader.VarInt(), ReadProposals(ref reader))))
+    {
+        Ranges = reader.End ? [] : RangeWire.ReadRanges(ref reader),
+    };
 }

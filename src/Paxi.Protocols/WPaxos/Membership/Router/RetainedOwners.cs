@@ -11,6 +11,9 @@ internal sealed record RetainedOwners(
     OwnerTable Table, Neighbours Neighbours, OwnerLeases Leases, ContendedObjects Contended, long LastRound,
     Proposal[] Unexecuted)
 {
+    /// <summary>The held ranges. They need the table, which has the keys that were created in them.</summary>
+    public required HeldRanges Ranges { get; init; }
+
     /// <summary>The objects that still have to return to their home zones.</summary>
     public ObjectKey[] AwayFromHome { get; init; } = [];
 
@@ -23,6 +26,7 @@ internal sealed record RetainedOwners(
         Coordinator transactions) =>
         new(table, router.Neighbours, reads.Leases, router.Contended, router.LastRound, announcer.Unexecuted())
         {
+            Ranges = router.Ranges,
             AwayFromHome = moves.Returns.ToArray(),
             Parts = transactions.PartsInProgress(),
         };
@@ -33,6 +37,7 @@ internal sealed record RetainedOwners(
         router.LastRound = LastRound;
         router.Neighbours.Resume(Neighbours);
         router.Contended.Resume(Contended);
+        router.Ranges.Resume(Ranges);
         reads.Leases.Resume(Leases);
         Array.ForEach(AwayFromHome, moves.Returns.Postpone);
     }

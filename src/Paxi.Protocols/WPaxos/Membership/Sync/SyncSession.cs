@@ -116,8 +116,8 @@ internal sealed class SyncSession(
     }
 
     /// <summary>Adopts the chunk. Doing so again shows which states are still missing.</summary>
-    public void AdoptAgain() =>
-        context.Role(WPaxosRoles.Acceptor).Tell(new Adopt(Token, _chunk!.Objects), context.Role(WPaxosRoles.Sync));
+    public void AdoptAgain() => context.Role(WPaxosRoles.Acceptor)
+        .Tell(new Adopt(Token, _chunk!.Objects) { Ranges = _chunk.Ranges }, context.Role(WPaxosRoles.Sync));
 
     public void Take(Adopted adopted)
     {

@@ -29,6 +29,7 @@ internal sealed class ReadConfirmer(
     public void OnConfirm(Confirm confirm)
     {
         List<Refused>? refused = null;
+        List<(int, Ballot)>? inRanges = null;
         List<(ObjectKey, Ballot)>? ownedHere = null;
         for (var index = 0; index < confirm.Places.Count; index++)
         {
@@ -50,6 +51,15 @@ internal sealed class ReadConfirmer(
                 // A sweep is erasing the key, which may already have a new log in the next epoch.
                 (refused ??= []).Add(new Refused(index, place.Object, place.Ballot.Next(confirm.From)));
             }
+            else if (question == Question.Absence && state.Floors.Of(place.Object).Ballot is { IsZero: false } floor)
+            {
+                (inRanges ??= []).Add((index, floor));
+            }
+            else if (question == Question.Ownership && row.Ballot.IsZero
+                && state.RefuseBelowFloor(place.Object, place.Ballot) is { } aboveFloor)
+            {
+                (refused ??= []).Add(new Refused(index, place.Object, aboveFloor));
+            }
             else if (question == Question.Ownership && hasLeases && place.Ballot > row.Ballot)
             {
                 // A steal is reported only to the lease holder whose ballot is in the row, so this ballot is recorded.
@@ -62,7 +72,10 @@ internal sealed class ReadConfirmer(
             }
         }
 
-        context.Links.Send(confirm.From, new Confirmed(context.Self, confirm.Start, confirm.Round, refused ?? []));
+        context.Links.Send(confirm.From, new Confirmed(context.Self, confirm.Start, confirm.Round, refused ?? [])
+        {
+            InRanges = inRanges ?? [],
+        });
         if (ownedHere is not null)
         {
             context.Role(WPaxosRoles.Owners).Tell(new ReadByQuorum(confirm.From, ownedHere), self);

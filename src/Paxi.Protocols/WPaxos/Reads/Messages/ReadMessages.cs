@@ -42,7 +42,12 @@ internal sealed record Confirm(ReplicaId From, ulong Start, long Round, IReadOnl
 internal sealed record Confirmed(ReplicaId From, ulong Start, long Round, IReadOnlyList<Refused> Refused)
     : IWireMessage, IReadMessage
 {
-    public int SizeHint => 32 + WPaxosWire.SizeOf(Refused);
+    /// <summary>
+    /// The index and the floor of each absent object in a promised range (RangeMessages.cs); none below level 8.
+    /// </summary>
+    public IReadOnlyList<(int Index, Ballot Floor)> InRanges { get; init; } = [];
+
+    public int SizeHint => 32 + WPaxosWire.SizeOf(Refused) + (12 * InRanges.Count);
 }
 
 /// <summary>Owner → router: answer these reads, if the acceptors confirm that nobody has a higher ballot.</summary>

@@ -14,9 +14,22 @@ internal static class ReadWire
             writer.VarInt(message.Round);
             WritePlaces(message.Places, writer);
         }, static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadPlaces(ref reader)));
-        registry.Register<Confirmed>(WPaxosTags.Confirmed, WPaxosRoles.Owners,
-            static (message, writer) => WriteAnswer(message.Start, message.Round, message.Refused, writer),
-            static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadRefused(ref reader)));
+        registry.Register<Confirmed>(WPaxosTags.Confirmed, WPaxosRoles.Owners, static (message, writer) =>
+        {
+            WriteAnswer(message.Start, message.Round, message.Refused, writer);
+            if (message.InRanges.Count > 0)
+            {
+                WriteList(message.InRanges, writer, static (absent, writer) =>
+                {
+                    writer.VarInt(absent.Index);
+                    writer.Ballot(absent.Floor);
+                });
+            }
+        }, static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadRefused(ref reader))
+        {
+            InRanges = reader.End ? [] : ReadList(ref reader, 1 + sizeof(ulong),
+                static (ref reader) => (Number(ref reader, int.MaxValue), reader.Ballot())),
+        });
         registry.Register<Renew>(WPaxosTags.Renew, WPaxosRoles.Acceptor, static (message, writer) =>
         {
             writer.UInt64(message.Start);

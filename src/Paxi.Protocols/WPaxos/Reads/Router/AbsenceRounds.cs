@@ -1,3 +1,4 @@
+using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
@@ -14,13 +15,22 @@ namespace Paxi.Protocols.WPaxos;
 // nearer, and has a promise of every ballot that was won in this epoch or the previous one. It can miss older objects,
 // because its members may have joined since. So it is enough only together with the replica's own acceptor, once that
 // has copied the rows of the older objects (SyncActor).
+//
+// For a ballot that was won for a range, that promise is the key's floor (RangeMessages.cs). The range's holder may
+// have created the key with another phase-2 quorum, so a read under a floor moves to a round that needs a phase-1
+// quorum. It stays only if this replica could create the key in at least that ballot, because no lower one has then
+// decided a slot.
 
 /// <summary>Answers the reads of objects that have no known owner, if a quorum confirms that they are absent.</summary>
 /// <param name="route">Routes a read that needs an owner after all.</param>
-internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest> route)
+/// <param name="forward">Forwards a read to the holder of its range.</param>
+internal sealed class AbsenceRounds(
+    RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest> route,
+    Action<ReplicaId, OwnedRequest> forward)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
     private readonly RoundBatcher<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
+    private readonly RoundBatcher<(Place Place, OwnedRequest Request)> _readsInRanges = ReadRound.CreateQueue(router);
     private readonly int _self = router.Quorums.IndexOf(router.Self);
 
     /// <summary>Whether the local acceptor has a row for each object written before the last epoch.</summary>
@@ -49,6 +59,13 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
             _rounds.Add(round);
             _rounds.Ask(round, KnowsOlderObjects ? round.Voters.Targets.With(_self) : round.Voters.All);
         }
+
+        while (ReadRound.TakeNext(_readsInRanges, router, owners) is { } round)
+        {
+            round.NeedsPhase1Quorum = true;
+            _rounds.Add(round);
+            _rounds.Ask(round, round.Voters.All);
+        }
     }
 
     /// <returns>The round, if this answer completes its quorum. Its remaining reads can then be answered.</returns>
@@ -70,7 +87,12 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
             SendToOwner(round, refused.Index);
         }
 
-        if (!IsQuorum(round.Voters, round.Answered))
+        foreach (var (index, floor) in round.NeedsPhase1Quorum ? [] : confirmed.InRanges)
+        {
+            OnFloor(round, index, floor);
+        }
+
+        if (!IsQuorum(round, round.Answered))
         {
             return null;
         }
@@ -90,8 +112,29 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
         Retransmissions.AskAgain();
     }
 
-    private bool IsQuorum(KeyVoters voters, VoteSet members) => voters.Quorums.IsPhase1Quorum(members)
-        || (KnowsOlderObjects && members.Contains(_self) && voters.Quorums.IsPhase2Quorum(members));
+    private bool IsQuorum(ReadRound round, VoteSet members) => round.Voters.Quorums.IsPhase1Quorum(members)
+        || (!round.NeedsPhase1Quorum && KnowsOlderObjects && members.Contains(_self)
+            && round.Voters.Quorums.IsPhase2Quorum(members));
+
+    private void OnFloor(ReadRound round, int index, Ballot floor)
+    {
+        if (index >= round.Places.Count || router.Ranges.BallotFor(round.Places[index].Object) >= floor
+            || round.Take(index) is not { } request)
+        {
+            return;
+        }
+
+        // Without a phase-1 quorum, the holder can still answer, as the owner of an existing key can.
+        if (!round.Voters.CanPrepare && request.Hops == 0 && floor.Owner != router.Self
+            && !round.Voters.IsGone(floor.Owner))
+        {
+            forward(floor.Owner, request);
+            return;
+        }
+
+        owners.Waiting += request.Batch.Count;
+        _readsInRanges.Add(round.Places[index].Object, (round.Places[index], request));
+    }
 
     private void SendToOwner(ReadRound round, int index)
     {

@@ -29,6 +29,9 @@ internal sealed class ReadRound : Round
     /// <summary>The voters of all its objects.</summary>
     public required KeyVoters Voters { get; init; }
 
+    /// <summary>Whether no phase-2 quorum can confirm that its objects are absent.</summary>
+    public bool NeedsPhase1Quorum { get; set; }
+
     /// <summary>When the acceptors were asked first.</summary>
     public TimeSpan Began { get; }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 
@@ -15,7 +16,10 @@ namespace Paxi.Protocols.WPaxos;
 /// </code>
 /// </summary>
 /// <param name="reroute">Routes an unconfirmed read. The flag says that this replica has just lost the object.</param>
-internal sealed class RouterReads(RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest, bool> reroute)
+/// <param name="forward">Forwards a read to another replica.</param>
+internal sealed class RouterReads(
+    RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest, bool> reroute,
+    Action<ReplicaId, OwnedRequest> forward)
 {
     private readonly ReadRounds _owned = new(router, owners, (key, request) => reroute(key, request, true));
 
@@ -28,7 +32,8 @@ internal sealed class RouterReads(RouterContext router, OwnerPool owners, Action
 
     public QuorumReads Quorum { get; } = new(router, owners, (key, request) => reroute(key, request, false));
 
-    public AbsenceRounds Absence { get; } = new(router, owners, (key, request) => reroute(key, request, false));
+    public AbsenceRounds Absence { get; } =
+        new(router, owners, (key, request) => reroute(key, request, false), forward);
 
     public void Receive(IReadMessage message)
     {

@@ -1,0 +1,117 @@
+using Paxi.Actors;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// Decides which ranges this replica should hold. A zone wants its home prefix as soon as it creates a key there. It
+/// wants any other prefix under which it keeps creating keys while no other zone does. Such a prefix ends with a
+/// separator, and the shortest is preferred: <c>ca/</c> for <c>ca/queue/17</c>, but <c>jobs/ca/</c> for
+/// <c>jobs/ca/17</c> if other zones create keys under <c>jobs/</c> too.
+/// <para>
+/// One replica holds the ranges of its zone, and the others forward their new keys to it. If all voters are in one
+/// zone, forwarding would save nothing, so each replica counts as a zone of its own.
+/// </para>
+/// </summary>
+internal sealed class RangeDemand(RouterContext router)
+{
+    /// <summary>A zone must create keys in this many heartbeat intervals, so that one burst takes no range.</summary>
+    private const int RequiredIntervals = 8;
+
+    /// <summary>The limit for the prefixes that are counted. Beyond it, the counting starts again.</summary>
+    private const int MaxPrefixes = 1024;
+
+    /// <summary>How long a prefix counts as shared after another zone has created a key under it.</summary>
+    private static readonly TimeSpan s_sharedFor = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<ObjectKey, Use> _uses = [];
+
+    /// <summary>Records that the creator has run phase 1 for a new key, or has created it in a range.</summary>
+    /// <returns>The prefix that this replica should hold now; null if there is none.</returns>
+    public ObjectKey? OnCreated(ObjectKey key, ReplicaId creator)
+    {
+        var voters = router.VotersOf(key);
+        if (!voters.IsNear(creator))
+        {
+            MarkShared(key, voters);
+            return null;
+        }
+
+        if (voters.NearestHeir != router.Self || router.NearHolderOf(key) is not null)
+        {
+            return null;
+        }
+
+        return router.Options.Homes.HomeOf(key.Span) is { } home && home.Zone == router.Self.Zone
+            ? new ObjectKey(key.Span[..Math.Max(home.Prefix.Length, voters.Group.PrefixBytes.Length)])
+            : Count(key, voters);
+    }
+
+    private void MarkShared(ObjectKey key, KeyVoters voters)
+    {
+        foreach (var prefix in _uses.Count == 0 ? [] : PrefixesOf(key, voters))
+        {
+            if (!_uses.ContainsKey(prefix))
+            {
+                return;
+            }
+
+            _uses[prefix] = new Use(Intervals: 0, NextAt: default, SharedUntil: router.Now + s_sharedFor);
+        }
+    }
+
+    /// <summary>Counts the key for its shortest prefix that is not shared.</summary>
+    private ObjectKey? Count(ObjectKey key, KeyVoters voters)
+    {
+        if (_uses.Count >= MaxPrefixes)
+        {
+            _uses.Clear();
+        }
+
+        var now = router.Now;
+        foreach (var prefix in PrefixesOf(key, voters))
+        {
+            var use = _uses.GetValueOrDefault(prefix);
+            if (now < use.SharedUntil)
+            {
+                continue;
+            }
+
+            if (now >= use.NextAt)
+            {
+                use = use with { Intervals = use.Intervals + 1, NextAt = now + router.Options.HeartbeatInterval };
+                _uses[prefix] = use;
+            }
+
+            return use.Intervals >= RequiredIntervals ? prefix : null;
+        }
+
+        return null;
+    }
+
+    /// <summary>The prefixes of the key that may become a range, the shortest first.</summary>
+    private static IEnumerable<ObjectKey> PrefixesOf(ObjectKey key, KeyVoters voters)
+    {
+        var (ruleLength, hasSeparator) = (voters.Group.PrefixBytes.Length, false);
+        var limit = Math.Min(key.Length, RangeBallot.MaxPrefixBytes);
+        for (var length = Math.Max(2, ruleLength); length <= limit; length++)
+        {
+            if ((char)key.Bytes[length - 1] is var last && char.IsAscii(last) && !char.IsAsciiLetterOrDigit(last))
+            {
+                hasSeparator = true;
+                yield return new ObjectKey(key.Span[..length]);
+            }
+        }
+
+        // Under a range, other zones need a phase-1 quorum to read an absent key. A range of all keys is therefore
+        // taken only if such a quorum is no farther than that of a write.
+        if (!hasSeparator && (ruleLength > 0 || voters.Quorums.IsPhase1Quorum(voters.Targets)))
+        {
+            yield return new ObjectKey(key.Span[..ruleLength]);
+        }
+    }
+
+    /// <param name="Intervals">The heartbeat intervals in which this zone has created keys since another did.</param>
+    /// <param name="NextAt">When the next such interval begins.</param>
+    private readonly record struct Use(int Intervals, TimeSpan NextAt, TimeSpan SharedUntil);
+}

@@ -1,0 +1,152 @@
+using System.Diagnostics;
+using Paxi.Actors;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// Phase 1a for a range (RangeMessages.cs). It acquires the ranges that <see cref="RangeDemand"/> chooses, and again
+/// those that this replica has lost in a restart or a change of the voters. Each costs every acceptor a pass over its
+/// table, so only one is acquired at a time, and at most one in an election timeout.
+/// </summary>
+internal sealed class RouterRanges(RouterContext router)
+{
+    /// <summary>The limit for the promised ranges, because each new key is compared with all of them.</summary>
+    private const int MaxRanges = 256;
+
+    /// <summary>The limit of the backoff, in retransmit intervals. An answer may take long to collect.</summary>
+    private const int MaxIntervals = 32;
+
+    private readonly RangeDemand _demand = new(router);
+
+    private readonly bool _isAllowed = router.Replica.Epoch is { Level: >= Epoch.RangesLevel, IsJoint: false };
+
+    private Acquisition? _acquisition;
+    private TimeSpan _nextStartAt;
+
+    private RangeFloors Floors => router.Ranges.Floors;
+
+    public (string, object)[] Status() =>
+        [("ranges", router.Ranges.Count), ("created-in-ranges", router.Counts.CreatedInRanges)];
+
+    public void Receive(IRangeMessage message)
+    {
+        switch (message)
+        {
+            case RangePromise promise:
+                OnPromise(promise);
+                break;
+            case FloorsChanged changed:
+                router.Ranges.Update(changed.Floors);
+                break;
+            default:
+                throw new UnreachableException($"{message.GetType().Name} is not a message for the router");
+        }
+    }
+
+    /// <summary>Call this when another replica, or this one by phase 1, becomes the first owner of a key.</summary>
+    public void OnCreated(ObjectKey key, ReplicaId creator)
+    {
+        if (_isAllowed && _demand.OnCreated(key, creator) is { } prefix)
+        {
+            TryAcquire(prefix);
+        }
+    }
+
+    public void OnTick()
+    {
+        if (_acquisition is { } acquisition)
+        {
+            RetransmitOrGiveUp(acquisition);
+            return;
+        }
+
+        foreach (var range in Floors.Ranges)
+        {
+            if (range.Ballot.Owner == router.Self && !router.Ranges.Holds(range))
+            {
+                TryAcquire(range.Prefix);
+            }
+        }
+    }
+
+    private void TryAcquire(ObjectKey prefix)
+    {
+        if (!_isAllowed || _acquisition is not null || router.Now < _nextStartAt)
+        {
+            return;
+        }
+
+        var voters = router.VotersOf(prefix);
+        var range = new RangeBallot(prefix, Floors.Overlapping(prefix).Ballot.Next(router.Self));
+        _nextStartAt = voters.CanPrepare ? router.Now + router.Options.ElectionTimeout : _nextStartAt;
+        if (voters.CanPrepare && !voters.IsGone(router.Self) && range.IsValid && HasRoomFor(range))
+        {
+            _acquisition = new Acquisition(range, voters);
+            Ask(_acquisition);
+        }
+    }
+
+    private bool HasRoomFor(RangeBallot range) =>
+        Floors.With(range).Ranges.Length <= Math.Max(MaxRanges, Floors.Ranges.Length);
+
+    /// <summary>All members are asked, so that their next ballots in the range are above this one.</summary>
+    private void Ask(Acquisition acquisition)
+    {
+        acquisition.RepeatAt = router.Now + (acquisition.Intervals * router.Options.RetransmitInterval);
+        acquisition.Intervals = Math.Min(2 * acquisition.Intervals, MaxIntervals);
+        var silent = VoteSet.All(router.Quorums.Members.Length).Except(acquisition.Promised);
+        router.Send(silent, new PrepareRange(router.Self, acquisition.Range));
+    }
+
+    private void RetransmitOrGiveUp(Acquisition acquisition)
+    {
+        var (prefix, ballot) = acquisition.Range;
+        if (Floors.Overlapping(prefix).Ballot > ballot || !acquisition.Voters.HasQuorums)
+        {
+            _acquisition = null;
+        }
+        else if (router.Now >= acquisition.RepeatAt)
+        {
+            Ask(acquisition);
+        }
+    }
+
+    private void OnPromise(RangePromise promise)
+    {
+        if (!router.IsFromMember(promise.From) || _acquisition is not { } acquisition
+            || promise.Range != acquisition.Range)
+        {
+            return;
+        }
+
+        acquisition.Promised = acquisition.Promised.With(router.Quorums.IndexOf(promise.From));
+        acquisition.Existing = acquisition.Existing.Union(promise.Existing);
+        if (acquisition.Promised.Contains(router.Quorums.IndexOf(router.Self))
+            && acquisition.Voters.Quorums.IsPhase1Quorum(acquisition.Promised))
+        {
+            router.Ranges.Add(acquisition.Range, acquisition.Existing);
+            _acquisition = null;
+        }
+    }
+
+    /// <summary>The phase 1 of one range.</summary>
+    private sealed class Acquisition(RangeBallot range, KeyVoters voters)
+    {
+        public RangeBallot Range => range;
+
+        public KeyVoters Voters => voters;
+
+        public VoteSet Promised { get; set; }
+
+        /// <summary>The keys that those members have reported.</summary>
+        public KeyFilter Existing { get; set; } = KeyFilter.For(0);
+
+        public TimeSpan RepeatAt { get; set; }
+
+        /// <summary>The delay after the next transmission, in retransmit intervals.</summary>
+        public int Intervals { get; set; } = 1;
+    }
+}
