@@ -35,6 +35,7 @@ internal static class BenchCommandLine
         VersusEtcdCommand.Create(),
         JobsCommand.Create(),
         RegionsCommand.Create(),
+        QueueCommand.Create(),
         EmbeddedCommand.Create(),
         RestCommand.Create(),
         EchoCommand.CreateServer(),

@@ -14,7 +14,8 @@ internal static class BenchOverview
         ("Measure real processes",
             ["local", "run --at localhost:8080", "compare paxos raft", "sweep --over clients=1,16,64", "chaos"]),
         ("Simulate", ["wan paxos wpaxos", "paper --quick"]),
-        ("Compare with other systems", ["versus-etcd --only writes", "jobs --K 10000", "regions", "embedded"]),
+        ("Compare with other systems",
+            ["versus-etcd --only writes", "jobs --K 10000", "regions", "queue", "embedded"]),
         ("Measure baselines and components", ["etcd", "echo", "rest", "micro --list"]),
     ];
 

@@ -1,13 +1,10 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
-using Paxi.Bench.Comparisons;
 using Paxi.Bench.MultiRegion;
-using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Node.Cli;
 using Paxi.Node.Common;
-using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Cli;
 
@@ -16,21 +13,11 @@ internal static class RegionsCommand
 {
     private const string ResultFile = "regions.json";
 
-    private static readonly string s_systems = Names(RegionSystem.All);
-    private static readonly string s_defaultSystems = Names(RegionSystem.Default);
-
     public static Command Create()
     {
-        var regions = BenchOptions.Text(
-            "--regions", "R,R", $"the regions to emulate, from {Regions.Choices} (default: C,O,V)");
-        var systems = BenchOptions.Text(
-            "--systems", "S,S", $"the systems to measure (default: {s_defaultSystems}); any of: "
-                + string.Join("; ", RegionSystem.All.Select(static system => $"{system.Name} ({system.Legend})")));
+        var clusters = new RegionClusterOptions(RegionSystem.All, RegionSystem.Default, nodes: 3);
         var localities = BenchOptions.Text(
             "--localities", "P,P", "the percentages of operations that use the region's own keys (default: 95)");
-        var leader = BenchOptions.Text(
-            "--leader", "R", "the region of the leaders of etcd and paxos (default: the one nearest to the others)");
-        var nodes = BenchOptions.Integer("--nodes", "the number of wpaxos replicas in each region", 3, 1, 5);
         var clients = BenchOptions.Integer("--clients", "the number of clients in each region", 10, 1, 1000);
         var rate = BenchOptions.Real("--rate", "writes, reads and locks per second in each region", 60, 1, 100_000);
         var keys = BenchOptions.Integer("--K", "the number of keys, and of locks, in each region", 30, 1, 100_000);
@@ -44,36 +31,25 @@ internal static class RegionsCommand
         var settle = BenchOptions.Real("--settle", "seconds of load before each measurement", 10, 0, 3600);
         var seconds = BenchOptions.Real("--seconds", "the duration of each measurement", 30, 0.1, 3600);
         var runs = BenchOptions.Integer("--runs", "run the comparison this many times, and report medians", 1, 1, 100);
-        var paxi = new BuildOption();
-        var program = BenchOptions.Text("--program", "FILE", "the etcd executable (default: etcd)");
-        var data = BenchOptions.Text(
-            "--data", "DIR", "the parent directory for temporary data (default: the system's temporary directory)");
-        var set = BenchOptions.Text("--set", "HOCON", "settings for the Paxi replicas");
         var folder = BenchOptions.Text(
             "--out", "DIR", $"the directory for the results (default: a new directory in {RunFolder.DefaultParent})");
         var json = BenchOptions.Json();
         var command = new Command(
             "regions", "Measure the latency of etcd, paxos and wpaxos processes in emulated regions")
         {
-            regions, systems, localities, leader, nodes, clients, rate, keys, orders, contenders, valueBytes, warmUp,
-            settle, seconds, runs, paxi, program, data, set, folder, json,
+            localities, clients, rate, keys, orders, contenders, valueBytes, warmUp, settle, seconds, runs, folder,
+            json,
         };
+        clusters.AddTo(command);
         workload.AddTo(command);
         command.SetAction((parsed, cancellation) =>
         {
-            var chosen = Regions.Parse(parsed.GetValue(regions) ?? "C,O,V");
-            var spec = new RegionSpec
+            var spec = clusters.Read(parsed) with
             {
-                Regions = chosen,
-                Systems = Systems(parsed.GetValue(systems) ?? s_defaultSystems),
                 Localities = Integers(localities.Name, parsed.GetValue(localities) ?? "95", 0, 100, "95,70"),
                 Contenders = parsed.GetValue(contenders) is { } counts
                     ? Integers(contenders.Name, counts, 1, 1000, "3,9,27")
                     : [],
-                Leader = parsed.GetValue(leader) is not { } name ? RegionSpec.Center(chosen)
-                    : chosen.ZoneOf(name) ?? throw new UsageException(
-                        $"--leader is '{name}'; expected one of {string.Join(", ", chosen.Names)}, or its letter"),
-                Nodes = (int)parsed.GetValue(nodes),
                 Clients = (int)parsed.GetValue(clients),
                 Rate = parsed.GetValue(rate),
                 Keys = (int)parsed.GetValue(keys),
@@ -84,24 +60,11 @@ internal static class RegionsCommand
                 Settle = TimeSpan.FromSeconds(parsed.GetValue(settle)),
                 Length = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 Runs = (int)parsed.GetValue(runs),
-                Build = paxi.Read(parsed) ?? PaxiBuild.Included,
-                Program = parsed.GetValue(program) ?? "etcd",
-                Data = parsed.GetValue(data),
-                Settings = parsed.GetValue(set),
             };
             return RunAsync(spec, parsed.GetValue(folder), parsed.JsonOutput(json), Console.Out, cancellation);
         });
         return command;
     }
-
-    private static string Names(IEnumerable<RegionSystem> systems) =>
-        string.Join(',', systems.Select(static system => system.Name));
-
-    private static RegionSystem[] Systems(string text) =>
-    [
-        .. text.Split(',').Distinct().Select(name => RegionSystem.All.FirstOrDefault(system => system.Name == name)
-            ?? throw new UsageException($"--systems is '{text}'; expected one or more of {s_systems}")),
-    ];
 
     private static int[] Integers(string option, string text, int min, int max, string example) =>
     [
@@ -116,15 +79,7 @@ internal static class RegionsCommand
     private static async Task<int> RunAsync(
         RegionSpec spec, string? place, TextWriter? json, TextWriter output, CancellationToken cancellation)
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            throw new UsageException(
-                "this command requires Linux, because it uses /proc to find the process that opened a connection");
-        }
-
-        var version = spec.Systems.Contains(RegionSystem.Etcd)
-            ? await EtcdCluster.VersionAsync(spec.Program, "leave etcd out of --systems", cancellation)
-            : null;
+        var version = await RegionClusterOptions.CheckMachineAsync(spec, cancellation);
         var folder = RunFolder.Create(place, "regions");
         foreach (var line in RegionReport.Method(spec, version))
         {
@@ -136,7 +91,7 @@ internal static class RegionsCommand
         foreach (var cluster in Enumerable.Range(0, spec.Runs).SelectMany(_ => clusters))
         {
             var clock = Stopwatch.StartNew();
-            output.WriteLine($"measuring {Names(cluster)}");
+            output.WriteLine($"measuring {RegionClusterOptions.Names(cluster)}");
             results.AddRange(await RegionRun.RunAsync(spec, cluster.Key, cancellation));
             output.WriteLine($"  done after {(int)clock.Elapsed.TotalSeconds} s");
         }

@@ -133,7 +133,7 @@ internal sealed class WanOptions
         {
             var settings = Settings(new Given(parsed, candidate.Options, axis, value), candidate.Algorithm);
             WanExperiment.Check(settings);
-            RequireKnownSettings($"{WanSettings.Defaults}\n{settings.Configuration}");
+            WanSettings.RequireKnown($"{WanSettings.Defaults}\n{settings.Configuration}");
             return settings;
         }
         catch (FormatException fault)
@@ -148,10 +148,6 @@ internal sealed class WanOptions
             throw new UsageException(where + fault.Message.ReplaceLineEndings(" "));
         }
     }
-
-    /// <summary>The simulator ignores a misspelled setting, which would make the label of the run untrue.</summary>
-    private static void RequireKnownSettings(string configuration) =>
-        SettingsCheck.CheckSection(HoconFile.Of("--set", Reference.Under("paxi", HoconParser.Parse(configuration))));
 
     private Option? ReplacedBy(string? axis) => axis switch
     {

@@ -1,3 +1,4 @@
+using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Paxi.Bench.Comparisons;
@@ -58,6 +59,8 @@ internal sealed class EtcdRegionStore : IRegionStore
 
     public IContender ContenderIn(int zone) => new Contender(_connections[zone - 1]);
 
+    public IQueueClient QueueIn(int zone) => new QueueClient(_connections[zone - 1]);
+
     public ValueTask DisposeAsync()
     {
         Array.ForEach(_connections, static connection => connection.Dispose());
@@ -69,6 +72,47 @@ internal sealed class EtcdRegionStore : IRegionStore
 
     private static PutRequest Put(string key, byte[] value) =>
         new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFrom(value) };
+
+    private static RangeRequest Range(string key) => new() { Key = ByteString.CopyFromUtf8(key) };
+
+    /// <summary>
+    /// etcd cannot add to a number, and a compare-and-swap loop would cost it more round trips. So a counter is the
+    /// version of its key, which each put increments.
+    /// </summary>
+    private sealed class QueueClient(EtcdConnection connection) : IQueueClient
+    {
+        public async Task PutAsync(string key, string value, CancellationToken cancellation) =>
+            await connection.Keys.PutAsync(Put(key, Encoding.UTF8.GetBytes(value)), Options(cancellation));
+
+        public async Task<bool> MoveAsync(
+            string from, string to, string value, string? counter, CancellationToken cancellation)
+        {
+            var source = ByteString.CopyFromUtf8(from);
+            var exists = new Compare
+            {
+                Key = source,
+                Target = Compare.Types.Target.Version,
+                Result = Compare.Types.Result.Greater,
+                Version = 0,
+            };
+            var request = new TxnRequest { Compare = { exists } };
+            request.Success.Add(new RequestOp { DeleteRange = new DeleteRangeRequest { Key = source } });
+            request.Success.Add(new RequestOp { Put = Put(to, Encoding.UTF8.GetBytes(value)) });
+            if (counter is not null)
+            {
+                request.Success.Add(new RequestOp { Put = Put(counter, []) });
+            }
+
+            return (await connection.Keys.TxnAsync(request, Options(cancellation))).Succeeded;
+        }
+
+        public async Task<bool> ExistsAsync(string key, CancellationToken cancellation) =>
+            await ReadCounterAsync(key, cancellation) > 0;
+
+        public async Task<long> ReadCounterAsync(string counter, CancellationToken cancellation) =>
+            (await connection.Keys.RangeAsync(Range(counter), Options(cancellation))).Kvs.FirstOrDefault()?.Version
+            ?? 0;
+    }
 
     private sealed class Contender(EtcdConnection connection) : IContender
     {
@@ -98,8 +142,6 @@ internal sealed class EtcdRegionStore : IRegionStore
             };
             return (await connection.Keys.TxnAsync(request, Options(cancellation))).Succeeded;
         }
-
-        private static RangeRequest Range(string key) => new() { Key = ByteString.CopyFromUtf8(key) };
 
         private static long RevisionIn(RangeResponse range) => range.Kvs.FirstOrDefault()?.ModRevision ?? 0;
 

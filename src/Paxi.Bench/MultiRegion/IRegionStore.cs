@@ -23,6 +23,9 @@ internal interface IRegionStore : IAsyncDisposable
 
     /// <summary>A caller for transactions on shared keys, which likewise uses only its region's members.</summary>
     IContender ContenderIn(int zone);
+
+    /// <summary>A caller for the job queue, which likewise uses only its region's members.</summary>
+    IQueueClient QueueIn(int zone);
 }
 
 /// <summary>

@@ -29,7 +29,8 @@ internal sealed class PaxiRegionStore : IRegionStore
     {
         _leader = spec.Leader;
         var path = ClusterFile.Write(
-            directory, spec.Regions.Count, spec.MembersInRegion(system), servesRest: true, SettingsOf(spec, system));
+            directory, spec.Regions.Count, spec.MembersInRegion(system), servesRest: true,
+            spec.SettingsOf(system, RegionOf));
         var settings = ClusterFile.Load(path, new SettingsOverrides
         {
             Algorithm = system.Algorithm,
@@ -93,29 +94,14 @@ internal sealed class PaxiRegionStore : IRegionStore
 
     public IContender ContenderIn(int zone) => new Contender(_clients[zone - 1]);
 
+    public IQueueClient QueueIn(int zone) => new PaxiQueueClient(_clients[zone - 1].SendAsync);
+
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_clients.Select(static client => client.DisposeAsync().AsTask()));
         Array.ForEach(_transports, static transport => transport.Dispose());
         await _system.Terminate();
         await _cluster.DisposeAsync();
-    }
-
-    private string SettingsOf(RegionSpec spec, RegionSystem system)
-    {
-        var grid = system.Fz is { } fz ? FormattableString.Invariant($"paxi.grid.fz = {fz}\n") : "";
-        if (system == RegionSystem.Homes)
-        {
-            var homes = spec.Zones.Select(
-                zone => FormattableString.Invariant($"\"{system.PrefixOf(RegionOf(zone))}\" = {zone}"));
-            return $"{grid}paxi.read = leader\npaxi.steal.homes {{ {string.Join(", ", homes)} }}\n{spec.Settings}";
-        }
-
-        var rules = spec.Zones.Select(zone => FormattableString.Invariant(
-            $"{{ prefix = \"{RegionSystem.ZoneLocal.PrefixOf(RegionOf(zone))}\", zones = [{zone}], fz = 0 }}"));
-        return system == RegionSystem.Leases
-            ? $"{grid}paxi.read = leader\npaxi.placement = [{string.Join(", ", rules)}]\n{spec.Settings}"
-            : grid + spec.Settings;
     }
 
     private int RegionOf(ReplicaId replica) => RegionOf(replica.Zone);

@@ -345,7 +345,13 @@ internal sealed class RegionLoad(
         _byPeriod.GetOrAdd((zone, operation, period), static _ => new LatencyRecorder());
 
     private string Name(string kind, int zone, int number) =>
-        FormattableString.Invariant($"{system.PrefixOf(zone)}{prefix}/{kind}/{zone}/{number}");
+        FormattableString.Invariant($"{PrefixOf(zone)}{prefix}/{kind}/{zone}/{number}");
+
+    /// <summary>The start of the names of a region's keys and locks, which selects their rule or home.</summary>
+    private string PrefixOf(int zone) =>
+        system == RegionSystem.ZoneLocal ? RegionSpec.LocalPrefixOf(zone)
+        : system == RegionSystem.Homes ? spec.PrefixOf(zone)
+        : "";
 
     private sealed record Step(IRegionClient Client, int Zone, int Home, bool IsTimed, CancellationToken Cancellation)
     {

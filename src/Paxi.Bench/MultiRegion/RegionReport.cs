@@ -17,17 +17,18 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
         + "that region is down, its keys and locks are unavailable, and no key can move or be created anywhere. If its "
         + "disks are lost, so are its last writes. With three regions, etcd, paxos and fz = 1 survive the loss of one.";
 
+    public const string LatencyHeading = "latency in ms: median / mean / 99th percentile";
+
     private const string LeaseTradeoff = "Reads under a lease are local only in the region that owns the key, and they "
         + "rely on bounded clock drift. The reads of etcd do not, and etcd orders the writes of all keys.";
 
     private const string ZoneLocalTradeoff = "Only one region votes on a key of wpaxos-local. The key is unavailable "
         + "while that region is down, and its last writes are lost if the region's disks are.";
 
-    private const string LatencyHeading = "latency in ms: median / mean / 99th percentile";
     private const string SpeedupHeading =
         "etcd's median divided by each system's, in the regions without etcd's leader";
 
-    private static readonly JsonSerializerOptions s_json = new()
+    public static readonly JsonSerializerOptions Json = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
@@ -123,7 +124,7 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
             Notes = Notes(),
             Warnings = Warnings(),
         },
-        s_json);
+        Json);
 
     /// <summary>Writes the page, and each of its charts as a picture.</summary>
     public void WritePage(string folder)
@@ -157,14 +158,14 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
         page.Write(ReportPage.FileName);
     }
 
-    private static string RoundTrips(RegionSpec spec) => string.Join(", ",
+    public static string RoundTrips(RegionSpec spec) => string.Join(", ",
         from one in spec.Zones
         from other in spec.Zones
         where one < other
         let milliseconds = spec.Regions.RoundTrip(one, other).TotalMilliseconds
         select FormattableString.Invariant($"{spec.NameOf(one)} to {spec.NameOf(other)} {milliseconds} ms"));
 
-    private static string Text(RegionLatency? row) => row switch
+    public static string Text(RegionLatency? row) => row switch
     {
         null => "not offered",
         { MedianMs: { } median, MeanMs: { } mean, P99Ms: { } p99 } =>

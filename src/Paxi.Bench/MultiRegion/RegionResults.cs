@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json.Serialization;
 using HdrHistogram;
 using Paxi.Bench.Measurement;
@@ -14,6 +15,9 @@ internal enum RegionOperation
     Create,
     ReadAbsent,
     Order,
+    Claim,
+    Finish,
+    Job,
 }
 
 /// <summary>The latencies of one operation in one region. The times are null when no operation succeeded.</summary>
@@ -157,11 +161,13 @@ internal sealed class LatencyRecorder
     private readonly Lock _gate = new();
     private long _failed;
 
-    public void Done(long began)
+    public void Done(long began) => Done(Stopwatch.GetElapsedTime(began));
+
+    public void Done(TimeSpan latency)
     {
         lock (_gate)
         {
-            _microseconds.RecordSince(began);
+            _microseconds.RecordTime(latency);
         }
     }
 

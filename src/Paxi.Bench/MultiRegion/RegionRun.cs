@@ -12,16 +12,30 @@ internal static class RegionRun
     private const int WarmUpFactor = 10;
 
     /// <exception cref="BenchException">A member died, or the cluster did not start.</exception>
-    public static async Task<List<RegionResult>> RunAsync(
-        RegionSpec spec, RegionSystem system, CancellationToken cancellation)
+    public static Task<List<RegionResult>> RunAsync(
+        RegionSpec spec, RegionSystem system, CancellationToken cancellation) =>
+        WithClusterAsync(spec, system, (store, stop) => MeasureAsync(spec, system, store, stop), cancellation);
+
+    /// <summary>Starts a cluster, places its leader, runs the measurement, and removes the cluster.</summary>
+    /// <exception cref="BenchException">A member died, or the cluster did not start.</exception>
+    public static async Task<T> WithClusterAsync<T>(
+        RegionSpec spec, RegionSystem system, Func<IRegionStore, CancellationToken, Task<T>> measure,
+        CancellationToken cancellation)
     {
         using var directory = new TemporaryDirectory(spec.Data);
         using var network = new RegionNetwork(spec.Regions);
         await using IRegionStore store = system == RegionSystem.Etcd
             ? new EtcdRegionStore(spec, network, directory.Path)
             : new PaxiRegionStore(spec, system, network, directory.Path);
-        return await ProcessMonitor.RunWhileAliveAsync(
-            store.Death, stop => MeasureAsync(spec, system, store, stop), cancellation);
+        return await ProcessMonitor.RunWhileAliveAsync(store.Death, async stop =>
+        {
+            await Failures.RetryAsync($"{system.Name}: the start", async () =>
+            {
+                await store.MoveLeaderAsync(spec.Leader, stop);
+                return await store.FindLeaderAsync(stop);
+            }, stop);
+            return await measure(store, stop);
+        }, cancellation);
     }
 
     private static async Task<List<RegionResult>> MeasureAsync(
@@ -30,11 +44,6 @@ internal static class RegionRun
         Task<T> RetryAsync<T>(string what, Func<Task<T>> call) =>
             Failures.RetryAsync($"{system.Name}: {what}", call, cancellation);
 
-        await RetryAsync("the start", async () =>
-        {
-            await store.MoveLeaderAsync(spec.Leader, cancellation);
-            return await store.FindLeaderAsync(cancellation);
-        });
         var clients = await Task.WhenAll(spec.Zones.Select(zone => Task.WhenAll(Enumerable.Range(0, spec.Clients)
             .Select(_ => RetryAsync("connecting", () => store.ConnectAsync(zone, cancellation))))));
         if (system != RegionSystem.Etcd && spec.WarmUp > TimeSpan.Zero)

@@ -14,7 +14,7 @@ internal sealed record RegionSpec
     public required IReadOnlyList<RegionSystem> Systems { get; init; }
 
     /// <summary>The percentages of the operations that use the keys of the client's own region.</summary>
-    public required IReadOnlyList<int> Localities { get; init; }
+    public IReadOnlyList<int> Localities { get; init; } = [];
 
     /// <summary>The region in which etcd and <c>paxos</c> should have their leader.</summary>
     public required int Leader { get; init; }
@@ -25,7 +25,7 @@ internal sealed record RegionSpec
     /// <summary>The number of clients in each region.</summary>
     public int Clients { get; init; }
 
-    /// <summary>Steps a second in each region. A step is a write, a read, or a lock with its unlock.</summary>
+    /// <summary>Steps a second in each region. A step is a write, a read, a lock with its unlock, or a job.</summary>
     public double Rate { get; init; }
 
     /// <summary>The number of keys, and of locks, in each region.</summary>
@@ -72,4 +72,31 @@ internal sealed record RegionSpec
     public int MembersInRegion(RegionSystem system) => system.Fz is null ? 1 : Nodes;
 
     public string NameOf(int zone) => Regions.Names[zone - 1];
+
+    /// <summary>The prefix of a region's own keys, such as <c>ca/</c> for California.</summary>
+    public string PrefixOf(int zone) => $"{NameOf(zone)[..2].ToLowerInvariant()}/";
+
+    /// <summary>The prefix of a region's zone-local keys. It has a placement rule, which own keys lack.</summary>
+    public static string LocalPrefixOf(int zone) => FormattableString.Invariant($"region-{zone}/");
+
+    /// <summary>HOCON for the replicas of a system of Paxi, including <see cref="Settings"/>.</summary>
+    /// <param name="regionOf">The region in which the cluster has each of its zones.</param>
+    public string SettingsOf(RegionSystem system, Func<int, int> regionOf)
+    {
+        var grid = system.Fz is { } fz ? FormattableString.Invariant($"paxi.grid.fz = {fz}\n") : "";
+        if (system == RegionSystem.Homes)
+        {
+            var homes = Zones.Select(zone => FormattableString.Invariant($"\"{PrefixOf(regionOf(zone))}\" = {zone}"));
+            return $"{grid}paxi.read = leader\npaxi.steal.homes {{ {string.Join(", ", homes)} }}\n{Settings}";
+        }
+
+        if (system != RegionSystem.Leases)
+        {
+            return grid + Settings;
+        }
+
+        var rules = Zones.Select(zone => FormattableString.Invariant(
+            $"{{ prefix = \"{LocalPrefixOf(regionOf(zone))}\", zones = [{zone}], fz = 0 }}"));
+        return $"{grid}paxi.read = leader\npaxi.placement = [{string.Join(", ", rules)}]\n{Settings}";
+    }
 }

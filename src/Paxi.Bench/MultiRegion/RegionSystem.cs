@@ -30,8 +30,4 @@ internal sealed record RegionSystem(string Name, string? Algorithm, int? Fz, str
 
     /// <summary>The system on whose cluster this one is measured.</summary>
     public RegionSystem Cluster => this == ZoneLocal ? Leases : this;
-
-    /// <summary>The start of the names of a region's keys and locks, which selects their rule or home.</summary>
-    public string PrefixOf(int region) =>
-        this == ZoneLocal || this == Homes ? FormattableString.Invariant($"region-{region}/") : "";
 }

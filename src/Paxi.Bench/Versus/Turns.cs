@@ -51,7 +51,10 @@ internal static class Turns
     public static LongHistogram NewHistogram() => new(1, 3_600_000_000, 3);
 
     public static void RecordSince(this LongHistogram histogram, long timestamp) =>
-        histogram.RecordValue(Math.Clamp((long)Stopwatch.GetElapsedTime(timestamp).TotalMicroseconds, 1, histogram.HighestTrackableValue));
+        histogram.RecordTime(Stopwatch.GetElapsedTime(timestamp));
+
+    public static void RecordTime(this LongHistogram histogram, TimeSpan time) =>
+        histogram.RecordValue(Math.Clamp((long)time.TotalMicroseconds, 1, histogram.HighestTrackableValue));
 
     /// <summary>In milliseconds; 0 when nothing was recorded.</summary>
     public static (double P50, double P99, double Max) Percentiles(LongHistogram[] parts)

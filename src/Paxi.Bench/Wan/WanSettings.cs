@@ -1,3 +1,4 @@
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
@@ -71,6 +72,10 @@ internal sealed record WanSettings
         batch.pipeline = 512
         owners.pipeline = 64
         """;
+
+    /// <summary>The simulator ignores a misspelled setting, which would make the label of the run untrue.</summary>
+    public static void RequireKnown(string configuration) =>
+        SettingsCheck.CheckSection(HoconFile.Of("--set", Reference.Under("paxi", HoconParser.Parse(configuration))));
 
     /// <summary>Validates the settings. Returns a one-line error, or null if they are valid.</summary>
     public string? Fault()

@@ -14,6 +14,7 @@ public sealed class BuildOptionTests
     [InlineData("chaos")]
     [InlineData("rest")]
     [InlineData("regions")]
+    [InlineData("queue")]
     [InlineData("versus-etcd")]
     [InlineData("jobs")]
     public async Task Every_command_that_starts_servers_checks_the_build(string command) => Assert.Contains(
