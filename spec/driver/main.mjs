@@ -42,6 +42,14 @@ const RANDOM = {
     witnesses: ['quorumRead', 'readAfterSweep', 'readWhileJoint', 'readAfterChange', 'readAfterTransaction'],
     models: { wide: 60, narrow: 50 },
   },
+  ranges: {
+    steps: 50,
+    invariants: [...INVARIANTS, 'freshAbsentReads', 'freshOwnerReads'],
+    witnesses: [
+      'created', 'createdAgain', 'createdAfterChange', 'contestedCreation', 'readBelowFloor', 'absentInOwnRange',
+    ],
+    models: { shifted: 100, transposed: 100 },
+  },
 }
 
 /** Traces in which a mistake is looked for, from its recorded seed on. */
