@@ -57,9 +57,10 @@ module ranges {
   pure val NO_CLAIM: Claim = { ballot: 0, reporters: Set(), reported: Set() }
   pure val NEW_ROUTER: Router =
     { owners: KEYS.mapBy(_ => NO_OWNER), proposedIn: Set(), claims: RANGES.mapBy(_ => NO_CLAIM) }
+  pure val NEW_REPLICA: Replica =
+    { epoch: 0, rows: KEYS.mapBy(_ => EMPTY), promises: Set(), router: NEW_ROUTER, sources: Set(), synced: 0 }
   pure val START: State = {
-    replicas: REPLICAS.mapBy(_ =>
-      { epoch: 0, rows: KEYS.mapBy(_ => EMPTY), promises: Set(), router: NEW_ROUTER, sources: Set(), synced: 0 }),
+    replicas: REPLICAS.mapBy(_ => NEW_REPLICA),
     epochs: [{ old: OLD, new: OLD, changes: 0, logs: KEYS.mapBy(_ => 0) }],
     rounds: Map(), chosen: Set(), pending: Set(), answered: Set(),
   }
@@ -277,6 +278,16 @@ module ranges {
     if (s.at(r).epoch != s.at(source).epoch) s
     else KEYS.fold(s.adoptRanges(r, source), (t, k) => t.copyRow(r, source, k))
       .change(Set(r), v => { ...v, sources: sources, synced: if (isDone) e.changes else v.synced })
+  }
+
+  /// A removed replica returns with the same ID and an empty disk. It catches up before it can become a voter, and so
+  /// learns the ballots in which it has proposed.
+  pure def replace(s: State, r: int, sources: Set[int]): State = {
+    val e = s.latest()
+    val emptied = s.dropReads(Set(r)).change(Set(r), _ => { ...NEW_REPLICA, epoch: s.epochs.length() - 1 })
+    val returned = sources.fold(emptied, (t, source) => t.sync(r, source))
+    val hasCaughtUp = returned.at(r).synced == e.changes
+    if (not(e.isJoint() or e.new.voters().contains(r)) and hasCaughtUp) returned else s
   }
 
   pure def endChange(s: State): State = {

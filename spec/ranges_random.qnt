@@ -117,7 +117,11 @@ module ranges_random {
       any {
         state' = state.crash(Set(other)),
         state' = state.adoptRow(r, other, k),
-        any { state' = state.adoptRanges(r, other), state' = state.sync(r, other) },
+        any {
+          state' = state.adoptRanges(r, other),
+          state' = state.sync(r, other),
+          state' = state.replace(other, e.new.voters().exclude(Set(r))),
+        },
       },
     }
   }
@@ -219,6 +223,8 @@ module ranges_random {
     .changed().insert(3, OUTER, UNSYNCED)
   action jointClaimAtNew = state' = WRITTEN.joint().hold(5, OUTER, 25, Set(3, 5)).insert(5, OUTER, LEFT.union(UNSYNCED))
   action jointClaimAtOld = state' = START.synced().strayVote(OUTER).ended().lowSteal().recovered()
+  action replacedDisk = state' = PROPOSED.joint().syncAt(UNSYNCED, Set(1, 2, 4)).ended().replace(1, Set())
+    .joint().syncAt(RIGHT, Set(4, 5, 6)).ended().hold(1, INNER, 11, TOP).insert(1, INNER, LEFT)
   action unsyncedReader = state' = WRITTEN.changed().readAbsent(5, "x", UNSYNCED)
   action syncedReader = state' = WRITTEN.changed().readAbsent(3, "x", UNSYNCED)
 }
