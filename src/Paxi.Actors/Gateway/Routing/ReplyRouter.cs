@@ -53,7 +53,7 @@ internal sealed class ReplyRouter(
                 Report(missing);
                 break;
             case CommandsDropped dropped:
-                ReportDropped(dropped.Batch);
+                ReportDropped(dropped.Batches);
                 break;
             case ProposerLost lost:
                 ReportLost(lost.Peer);
@@ -180,18 +180,25 @@ internal sealed class ReplyRouter(
         }
     }
 
-    /// <summary>Sends a <see cref="DropNotice"/> for each of these well-formed blocks.</summary>
-    public void ReportDropped(Batch batch)
+    /// <summary>Sends a <see cref="DropNotice"/> to each session of these well-formed blocks.</summary>
+    public void ReportDropped(params ReadOnlySpan<Batch> batches)
     {
-        for (var reader = new BatchReader(batch); reader.NextBlock();)
+        var sessions = new OrderedDictionary<ulong, List<long>>();
+        foreach (var batch in batches)
         {
-            var notice = new DropNotice(reader.Session, NeedsPause: true, []);
-            while (reader.NextCommand())
+            for (var reader = new BatchReader(batch); reader.NextBlock();)
             {
-                notice.Sequences.Add(reader.Sequence);
+                sessions.TryAdd(reader.Session, []);
+                while (reader.NextCommand())
+                {
+                    sessions[reader.Session].Add(reader.Sequence);
+                }
             }
+        }
 
-            Report(notice, mayForward: true);
+        foreach (var (session, sequences) in sessions)
+        {
+            Report(new DropNotice(session, NeedsPause: true, sequences), mayForward: true);
         }
     }
 

@@ -4,9 +4,9 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>Role → gateway: these well-formed blocks will not be answered, so their clients must resend them.</summary>
-internal sealed class CommandsDropped(Batch batch) : INoSerializationVerificationNeeded, IReplyRouterMessage
+internal sealed class CommandsDropped(Batch[] batches) : INoSerializationVerificationNeeded, IReplyRouterMessage
 {
-    internal Batch Batch { get; } = batch;
+    internal Batch[] Batches { get; } = batches;
 }
 
 /// <summary>Role → gateway: the blocks that were passed on to this peer may be lost, and a retry can succeed.</summary>

@@ -31,6 +31,9 @@ internal sealed class HomeReturns(
 
     public int Count => _entries.Count;
 
+    /// <summary>While this is set, only the objects that get requests return.</summary>
+    public bool IsPaused { get; set; }
+
     /// <summary>The least time that an object stays, which lets it serve the requests that brought it here.</summary>
     private TimeSpan MinStay => router.Options.ElectionTimeout + (4 * router.Neighbours.EstimatedRoundTrip);
 
@@ -71,6 +74,11 @@ internal sealed class HomeReturns(
 
     public void OnTick()
     {
+        if (IsPaused)
+        {
+            return;
+        }
+
         foreach (var queue in _queues.Values)
         {
             for (var left = Math.Min(queue.Count, ObjectsPerTick); left > 0; left--)

@@ -200,8 +200,9 @@ internal sealed class RouterActor : RoleActor
         _reads.TellLearner();
         _transactions.OnFlush();
 
-        // This is last, because the transactions may have added requests.
+        // These are last, because the transactions may have added requests.
         _routes.SendForwarded();
+        _router.ReportDropped();
     }
 
     private void OnStarted()

@@ -12,9 +12,10 @@ namespace Paxi.Protocols.WPaxos;
 // coordinator, and a transaction waits in the winner's queue. With the usual priority by age, a shared object would
 // change its owner for most transactions, at the cost of a phase 1 each time.
 //
-//   1. A replica claims an object, and tells all others, when one of its transactions loses that object.
+//   1. A replica claims an object, and tells all others, when one of its transactions loses that object. With a
+//      backlog, it does so even if the transaction has not reserved the object yet.
 //   2. A transaction runs at the replica with the highest priority that claims any of its objects. That is checked
-//      again before each object is reserved. The same replica settles what an aborted attempt has left.
+//      again before each object is taken. The same replica settles what an aborted attempt has left.
 //   3. A replica does not hand over a claimed object, and a request for that object alone does not steal it.
 //   4. Within a replica, transactions reserve their objects in ascending order, and wait for each in FIFO order. They
 //      first wait in TransactionQueue, and "transaction" below means a whole group.

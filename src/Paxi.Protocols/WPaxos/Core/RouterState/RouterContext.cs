@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
@@ -12,6 +13,9 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>The state and services that the components of a <see cref="RouterActor"/> share.</summary>
 internal sealed class RouterContext
 {
+    private const int MaxDroppedPerReport = 1024;
+
+    private readonly List<Batch> _dropped = [];
     private readonly ITimeProvider _clock;
     private readonly IWithTimers _timers;
     private readonly KeyQuorums _keys;
@@ -94,7 +98,23 @@ internal sealed class RouterContext
     public void Drop(OwnedRequest request)
     {
         Counts.Dropped.Add(request.Batch.Count);
-        Tell(KernelRoles.Gateway, new CommandsDropped(request.Batch));
+        _dropped.Add(request.Batch);
+        if (_dropped.Count == MaxDroppedPerReport)
+        {
+            ReportDropped();
+        }
+
+        Flusher.Queue();
+    }
+
+    /// <summary>Call this in each flush. An overloaded replica cannot afford a message for each request.</summary>
+    public void ReportDropped()
+    {
+        if (_dropped.Count > 0)
+        {
+            Tell(KernelRoles.Gateway, new CommandsDropped([.. _dropped]));
+            _dropped.Clear();
+        }
     }
 
     public void Send(VoteSet members, IWireMessage message)

@@ -23,12 +23,18 @@ internal sealed class RunningAttempts(
     /// </summary>
     private const int MaxSerialObjects = 8;
 
+    /// <summary>An attempt with up to this many objects reserves each only when it has the previous one.</summary>
+    private const int MaxSmallObjects = 32;
+
     private readonly SortedDictionary<long, Transaction> _running = [];
 
     /// <summary>The messages that must reach the learner after the decisions, and so wait for the next flush.</summary>
     private readonly List<object> _toLearner = [];
 
     private long _lastNumber;
+
+    /// <summary>The clock of the deadlines, which advances by a heartbeat interval with each check.</summary>
+    private TimeSpan _checkedTime;
 
     /// <summary>The sum of <see cref="Transaction.ParallelObjects"/> of the running attempts.</summary>
     private int _parallelObjects;
@@ -56,6 +62,27 @@ internal sealed class RunningAttempts(
         }
     }
 
+    /// <summary>Advances the clock of the deadlines, and returns the attempts to check.</summary>
+    public Transaction[] BeginCheck()
+    {
+        _checkedTime += router.Options.HeartbeatInterval;
+        return [.. All];
+    }
+
+    /// <summary>
+    /// The time that the next object waits for its turn in the <see cref="Phase1Window"/> does not count, because a
+    /// retry would only wait there again.
+    /// </summary>
+    public bool IsOverdue(Transaction attempt)
+    {
+        if (attempt.Requested.Count > 0 && owners.Table.Find(attempt.NextObject) is { Deferred.IsZero: false })
+        {
+            ExtendDeadline(attempt);
+        }
+
+        return attempt.Deadline < _checkedTime;
+    }
+
     // Reserving.
 
     /// <summary>Objects are reserved in ascending order, so that this replica's attempts never deadlock.</summary>
@@ -66,9 +93,11 @@ internal sealed class RunningAttempts(
         if (reservations.TryAcquire(key, attempt))
         {
             AskOwner(attempt, key);
+            ReserveOwnedRun(attempt);
         }
         else if (attempt is ClientTransaction client)
         {
+            routing.AnnounceCoordinator(client.Requests[0]);
             routing.OnQueued(key, client.Requests[0], reservations.HolderOf(key));
         }
 
@@ -99,6 +128,27 @@ internal sealed class RunningAttempts(
         attempt.ParallelObjects = 0;
     }
 
+    /// <summary>
+    /// Reserves the following objects together with the next one, as long as all are owned here and free. Each request
+    /// waits in two mailboxes, so a large group at a busy replica would take seconds to ask for one after another.
+    /// </summary>
+    private void ReserveOwnedRun(Transaction attempt)
+    {
+        if (attempt is not ClientTransaction { Objects.Length: > MaxSmallObjects }
+            || !owners.Table[attempt.NextObject].IsOwned)
+        {
+            return;
+        }
+
+        foreach (var key in attempt.Objects.Skip(attempt.Reserved.Count + 1)
+            .TakeWhile(key => owners.Table[key].IsOwned && !reservations.IsReserved(key)))
+        {
+            _ = reservations.TryAcquire(key, attempt);
+            attempt.Requested.Add(key, null);
+            owners.Claim(key).Tell(new Reserve(attempt.Number, IsFirst: false), router.Actor);
+        }
+    }
+
     private void AskOwner(Transaction attempt, ObjectKey key)
     {
         if (!owners.Table[key].IsOwned && owners.Table.Find(key) is not { IsPreparing: true })
@@ -114,6 +164,7 @@ internal sealed class RunningAttempts(
             owner.Tell(new BallotSeen(key, recovery.Share.Places[index].Ballot), router.Actor);
         }
 
+        attempt.Requested.Add(key, null);
         owner.Tell(new Reserve(attempt.Number, IsFirst: index == 0), router.Actor);
     }
 
@@ -188,5 +239,5 @@ internal sealed class RunningAttempts(
         return attempt;
     }
 
-    private void ExtendDeadline(Transaction attempt) => attempt.Deadline = router.Now + ProgressTimeout;
+    private void ExtendDeadline(Transaction attempt) => attempt.Deadline = _checkedTime + ProgressTimeout;
 }

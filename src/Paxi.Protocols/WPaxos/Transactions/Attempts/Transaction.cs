@@ -38,11 +38,14 @@ internal closed class Transaction(long number, ObjectKey[] objects, int failures
     /// <summary>The learner must answer this, which is repeated until it does; null if there is no question.</summary>
     public object? Question { get; set; }
 
-    /// <summary>The attempt fails unless it makes progress by then.</summary>
+    /// <summary>The attempt fails unless it makes progress by then, on the clock of the checks.</summary>
     public TimeSpan Deadline { get; set; }
 
     /// <summary>The state of the reserved objects, in the order of <see cref="Objects"/>.</summary>
     public List<Reserved> Reserved { get; } = [];
+
+    /// <summary>The next objects, whose owner actors were asked, with the answers that have come early.</summary>
+    public Dictionary<ObjectKey, Reserved?> Requested { get; } = [];
 
     /// <summary>The first object that is not reserved yet.</summary>
     public ObjectKey NextObject => Objects[Reserved.Count];

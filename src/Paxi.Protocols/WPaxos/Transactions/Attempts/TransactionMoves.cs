@@ -17,6 +17,9 @@ internal sealed class TransactionMoves(
     /// <inheritdoc cref="ObjectMoves.WasHandedOver"/>
     public bool WasHandedOver(ObjectKey key) => moves.WasHandedOver(key);
 
+    /// <summary>A return costs a phase 1 at every replica, which the waiting transactions need more.</summary>
+    public void PauseReturns(bool hasBacklog) => returns.IsPaused = hasBacklog;
+
     /// <summary>A failed attempt or a settlement may also have taken objects from their home zones.</summary>
     public void OnEnded(Transaction transaction)
     {

@@ -94,7 +94,6 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
     /// </summary>
     public void OnQueued(ObjectKey key, TransactionRequest waiting, Transaction? holder)
     {
-        AnnounceCoordinator(key, waiting);
         if (holder is ClientTransaction running && !waiting.Request.IsResend
             && Array.Exists(running.Requests, one => !one.Request.IsResend && one.Origin != waiting.Origin))
         {
@@ -106,9 +105,10 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
     /// Takes the first object of a waiting transaction now if it has no owner. Its ballot makes the other replicas
     /// forward a resend here. They would otherwise run the resend themselves, and steal the objects that it waits for.
     /// </summary>
-    private void AnnounceCoordinator(ObjectKey key, TransactionRequest waiting)
+    public void AnnounceCoordinator(TransactionRequest waiting)
     {
-        if (key == waiting.Objects[0] && owners.Table[key].Ballot.IsZero)
+        var key = waiting.Objects[0];
+        if (owners.Table[key].Ballot.IsZero)
         {
             owners.TakeOver(key);
         }

@@ -23,6 +23,15 @@ internal sealed class ClientTransactions(
     private const int UnqueuedReserve = 256;
     private const int MaxAttempts = 6;
 
+    /// <summary>More transactions than one group can take are a backlog, if some of them wait.</summary>
+    private const int MinBacklog = 256;
+
+    /// <summary>
+    /// Transactions further back in the queue take no object in advance. Their phase 1 would delay the running group,
+    /// and would steal the objects from another replica if the transactions moved there meanwhile.
+    /// </summary>
+    private const int MaxAnnounced = 64;
+
     /// <summary>A waiting group is delayed by the duration of a round divided by this number.</summary>
     private const int GroupDelayDivisor = 8;
 
@@ -30,6 +39,7 @@ internal sealed class ClientTransactions(
     private static readonly TimeSpan s_minGroupDelay = TimeSpan.FromMilliseconds(1);
 
     private readonly TransactionQueue _queue = new();
+    private readonly AttemptPacer _pacer = new(router);
 
     /// <summary>
     /// The commands of the transactions that wait, run or back off. A client's retry in the meantime would only add
@@ -40,8 +50,13 @@ internal sealed class ClientTransactions(
     /// <summary>The number of joint rounds that waited for a missing quorum at the last tick.</summary>
     private int _stalledRounds;
 
-    /// <summary>The number of transactions in the queue.</summary>
-    public int Queued => _queue.Count;
+    /// <summary>The number of transactions that wait for an attempt.</summary>
+    public int Queued => _queue.Count + _pacer.Count;
+
+    public bool HasBacklog => Queued > 0 && _commands.Count > MinBacklog;
+
+    /// <summary>The group that has reserved the object, or is going to.</summary>
+    public ClientTransaction? UserOf(ObjectKey key) => _queue.UserOf(key);
 
     // Admitting.
 
@@ -60,14 +75,27 @@ internal sealed class ClientTransactions(
     {
         owners.Waiting += transaction.Request.Batch.Count;
         _commands.Add(transaction.Command);
-        if (transaction.Refusal is null && _queue.TryAdd(transaction))
+        if (!_pacer.TryHold(transaction) && !TryQueue(transaction))
         {
-            Array.ForEach(transaction.Objects, key => routing.OnQueued(key, transaction, _queue.UserOf(key)));
-        }
-        else
-        {
+            _pacer.OnBegun();
             attempts.ReserveNext(CreateAttempt([transaction]));
         }
+    }
+
+    private bool TryQueue(TransactionRequest transaction)
+    {
+        if (transaction.Refusal is not null || !_queue.TryAdd(transaction))
+        {
+            return false;
+        }
+
+        if (_queue.Count <= MaxAnnounced)
+        {
+            routing.AnnounceCoordinator(transaction);
+        }
+
+        Array.ForEach(transaction.Objects, key => routing.OnQueued(key, transaction, _queue.UserOf(key)));
+        return true;
     }
 
     private void Route(TransactionRequest transaction)
@@ -91,7 +119,7 @@ internal sealed class ClientTransactions(
     {
         var hasQueue = Array.Exists(objects, key => attempts.HasQueue(key) || _queue.IsWanted(key));
         var limit = hasQueue ? MaxTransactions : MaxTransactions + UnqueuedReserve;
-        return attempts.Count - _stalledRounds + _queue.Count < limit;
+        return attempts.Count - _stalledRounds + Queued < limit;
     }
 
     /// <summary>Whether a transaction would wait for a quorum, in room that the keys of other rules need.</summary>
@@ -103,17 +131,27 @@ internal sealed class ClientTransactions(
     /// <summary>Groups are formed in a flush, so that the objects that one round has freed count together.</summary>
     public void BeginGroups()
     {
-        if (!_queue.HasChanged)
+        _pacer.OnFlush();
+        while (_pacer.Release() is { } transaction)
         {
-            return;
+            if (!TryQueue(transaction))
+            {
+                _pacer.OnBegun();
+                BeginOrRedirect(CreateAttempt([transaction]));
+            }
         }
 
-        foreach (var group in _queue.TakeGroups().ConvertAll(CreateAttempt))
+        if (_queue.HasChanged)
         {
-            if (!TryRedirect(group))
-            {
-                attempts.ReserveNext(group);
-            }
+            _queue.TakeGroups().ConvertAll(CreateAttempt).ForEach(BeginOrRedirect);
+        }
+    }
+
+    private void BeginOrRedirect(ClientTransaction group)
+    {
+        if (!TryRedirect(group))
+        {
+            attempts.ReserveNext(group);
         }
     }
 
@@ -231,7 +269,8 @@ internal sealed class ClientTransactions(
     /// <summary>Frees the room of the transactions that have waited too long, or that wait for a quorum.</summary>
     public void OnTick()
     {
-        foreach (var expired in _queue.RemoveBefore(router.Now - attempts.ProgressTimeout))
+        var oldest = router.Now - attempts.ProgressTimeout;
+        foreach (var expired in _queue.RemoveBefore(oldest).Concat(_pacer.RemoveBefore(oldest)))
         {
             Forget(expired);
             router.Drop(expired.Request);

@@ -34,6 +34,7 @@ internal sealed class Coordinator : IAttemptHost
     private readonly PartRecovery _recovery;
     private readonly TwoPhaseCommit _twoPhase;
     private readonly RouterCleanups _cleanups;
+    private bool _isCheckDue;
     private long _settled;
     private long _failed;
 
@@ -136,7 +137,7 @@ internal sealed class Coordinator : IAttemptHost
 
     public void OnConfirmed(Confirmed confirmed) => _recovery.OnConfirmed(confirmed);
 
-    /// <summary>Fails the attempt that has reserved the lost object.</summary>
+    /// <summary>Claims the lost object, and fails the attempt that has reserved it.</summary>
     public void OnLost(ObjectKey key)
     {
         if (_reservations.HolderOf(key) is { } attempt)
@@ -144,26 +145,50 @@ internal sealed class Coordinator : IAttemptHost
             _routing.OnLost(key, attempt);
             Fail(attempt);
         }
+        else if (_clients.HasBacklog && _clients.UserOf(key) is { } group)
+        {
+            // Without a claim, two large groups would meet only at their last common object, and one would be wasted.
+            _routing.OnLost(key, group);
+        }
     }
 
     /// <summary>Call this after the learner has been sent the decisions.</summary>
     public void OnFlush()
     {
+        if (_isCheckDue)
+        {
+            _isCheckDue = false;
+            CheckAttempts();
+        }
+
         _attempts.OnFlush();
         _clients.BeginGroups();
     }
 
-    /// <summary>Fails the attempts that are past their deadline, and repeats unanswered questions.</summary>
     public void OnTick()
     {
         _router.Contended.OnTick();
         _clients.OnTick();
         _recovery.OnTick();
-
-        // A failure can end other attempts, by redirecting them.
-        foreach (var attempt in _attempts.All.ToArray().Where(static running => !running.HasEnded))
+        _moves.PauseReturns(_clients.HasBacklog);
+        if (_attempts.Count > 0)
         {
-            if (attempt.Deadline < _router.Now)
+            _isCheckDue = true;
+            _router.Flusher.Queue();
+        }
+    }
+
+    /// <summary>
+    /// Fails the attempts that are past their deadline, and repeats unanswered questions. This runs in a flush, which
+    /// follows the answers in the mailbox. All ticks that wait there count as one, so that a busy replica does not
+    /// mistake its own delay for a failure.
+    /// </summary>
+    private void CheckAttempts()
+    {
+        // A failure can end other attempts, by redirecting them.
+        foreach (var attempt in _attempts.BeginCheck().Where(static running => !running.HasEnded))
+        {
+            if (_attempts.IsOverdue(attempt))
             {
                 Fail(attempt);
             }
@@ -179,18 +204,31 @@ internal sealed class Coordinator : IAttemptHost
     private void OnReserved(Reserved reserved)
     {
         if (_attempts.Find(reserved.Number) is not { Step: TransactionStep.Reserving } attempt
-            || attempt.NextObject != reserved.Object)
+            || !attempt.Requested.ContainsKey(reserved.Object))
         {
             return;
         }
 
-        attempt.AddReserved(reserved);
-        if (reserved.Blocker is { } blocker && attempt.MustYieldTo(blocker))
+        attempt.Requested[reserved.Object] = reserved;
+        while (attempt.Requested.Count > 0)
         {
-            Fail(attempt);
-            Settle(reserved.Object, blocker, failures: 0);
+            // The answers count in the order of the objects.
+            if (attempt.Requested[attempt.NextObject] is not { } next)
+            {
+                return;
+            }
+
+            attempt.Requested.Remove(next.Object);
+            attempt.AddReserved(next);
+            if (next.Blocker is { } blocker && attempt.MustYieldTo(blocker))
+            {
+                Fail(attempt);
+                Settle(next.Object, blocker, failures: 0);
+                return;
+            }
         }
-        else if (attempt.Reserved.Count < attempt.Objects.Length)
+
+        if (attempt.Reserved.Count < attempt.Objects.Length)
         {
             _ = TryReserveNext(attempt);
         }
