@@ -51,7 +51,8 @@ export function simulate(directory, signal) {
 
 export async function judge(run, report) {
   const name = `${run.algorithm}, seed ${run.seed}`
-  const end = run.cut ? ` before ${run.cut.epoch ? 'a new epoch' : 'a lost disk'} in line ${run.cut.line}` : ''
+  const ends = { 'start': 'a new epoch', 'lose disk': 'a lost disk', 'create': 'a key of a range' }
+  const end = run.cut ? ` before ${ends[run.cut.step]} in line ${run.cut.line}` : ''
   if (run.steps.every(s => s.step === 'start')) return report(false, `${name}: nothing to judge${end}`)
   const refusal = await replay(run)
   const hint = run.algorithm === 'wpaxos' && run.transactions ? ' (it has transactions, which are not specified)' : ''

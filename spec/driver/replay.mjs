@@ -38,6 +38,7 @@ const WORDS = {
 const FIELDS = {
   'start': ['replica', 'epoch'],
   'lose disk': ['replica'],
+  'create': ['replica', 'log', 'ballot'],
   'promise': ['replica', 'log', 'ballot'],
   'lead': ['replica', 'log', 'ballot'],
   'vote': ['replica', 'log', 'ballot', 'slot', 'batch'],
@@ -58,7 +59,7 @@ export function read(path) {
   if (run.placement) throw new Error(`${path}: runs with placement rules are not replayed; add --set 'placement = []'`)
   const odd = all.find(s => !FIELDS[s.step]?.every(field => field in s))
   if (odd) throw new Error(`${path}:${odd.line}: an unknown step, or one that lacks a field; see spec/README.md`)
-  const cut = all.find(s => s.step === 'lose disk' || s.epoch > 1)
+  const cut = all.find(s => s.step === 'lose disk' || s.step === 'create' || s.epoch > 1)
   // A spare zone starts long before it joins.
   const isSpare = s => s.step === 'start' && parseInt(s.replica) > run.zones
   return { ...run, cut, steps: all.filter(s => (!cut || s.line < cut.line) && !isSpare(s)) }

@@ -15,6 +15,8 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 internal sealed class StepWriter(TextWriter output) : Check
 {
+    private readonly HashSet<(string Log, Ballot Ballot)> _promised = [];
+
     public override string Name => "steps";
 
     public override string Source => "spec/README.md";
@@ -44,11 +46,18 @@ internal sealed class StepWriter(TextWriter output) : Check
 
     public override void LostDisk(ReplicaId replica) => Write(new { step = "lose disk", replica = $"{replica}" });
 
-    public override void Promised(ReplicaId replica, string log, Ballot ballot) =>
+    public override void Promised(ReplicaId replica, string log, Ballot ballot)
+    {
+        _promised.Add((log, ballot));
         Write(new { step = "promise", replica = $"{replica}", log, ballot = $"{ballot}" });
+    }
 
-    public override void Led(ReplicaId replica, string log, Ballot ballot) =>
-        Write(new { step = "lead", replica = $"{replica}", log, ballot = $"{ballot}" });
+    /// <summary>A key that is created in a range gets an owner in a ballot that nobody has promised for it.</summary>
+    public override void Led(ReplicaId replica, string log, Ballot ballot)
+    {
+        var step = log.Length > 0 && !_promised.Contains((log, ballot)) ? "create" : "lead";
+        Write(new { step, replica = $"{replica}", log, ballot = $"{ballot}" });
+    }
 
     public override void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch) =>
         Write(new { step = "vote", replica = $"{replica}", log, ballot = $"{ballot}", slot, batch = Show(batch) });
