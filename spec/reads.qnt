@@ -60,30 +60,15 @@ module reads {
   pure def changeRow(s: State, q: Set[int], k: Key, f: (Row) => Row): State =
     s.change(q, v => { ...v, rows: v.rows.setBy(k, f) })
 
-  // ---- Logs. The transaction is a hold in y, a commit in x, a release in y and a no-op in x.
+  // ---- Logs. The transaction has a part in each key.
 
   pure def lastOf(log: List[Entry]): Entry = if (log.length() == 0) "none" else log[log.length() - 1]
-  pure def countOf(log: List[Entry], kinds: Set[Entry]): int = log.select(e => kinds.contains(e)).length()
-  pure def versionOf(log: List[Entry]): int = log.countOf(Set("write", "delete", "commit", "release"))
-  pure def showsTransaction(log: List[Entry]): bool = log.countOf(Set("commit", "release")) > 0
-  pure def isTied(log: List[Entry]): bool = Set("hold", "commit").contains(log.lastOf())
+  pure def showsTransaction(log: List[Entry]): bool = log.select(e => e == "part") != []
   pure def executedBy(s: State, r: int, k: Key): List[Entry] =
     s.history.get(k).slice(0, s.epochOf(r).erased.get(k) + s.rowOf(r, k).executed)
-  pure def isCommitted(s: State): bool = s.history.get("x").showsTransaction()
 
   /// An owner may acknowledge a slot, or return it to a read, as soon as it is decided. No replica has a newer version.
-  pure def newestOf(s: State, k: Key): int =
-    s.history.get(k).versionOf() + (if (s.history.get(k).lastOf() == "hold" and s.isCommitted()) 1 else 0)
-
-  pure def mayAppend(s: State, k: Key, entry: Entry): bool = {
-    val log = s.history.get(k)
-    val isHeld = s.history.get("y").lastOf() == "hold"
-    if (entry == "hold") k == "y" and not(isHeld or s.isCommitted())
-    else if (entry == "commit") k == "x" and isHeld and not(s.isCommitted())
-    else if (entry == "release") k == "y" and isHeld and s.isCommitted()
-    else if (entry == "no-op") log.lastOf() == "commit" and not(isHeld)
-    else not(log.isTied())
-  }
+  pure def newestOf(s: State, k: Key): int = s.history.get(k).length()
 
   // ---- Writing
 
@@ -91,8 +76,10 @@ module reads {
 
   /// It replaces the proposal in flight, whose votes remain at the acceptors.
   pure def propose(s: State, r: int, k: Key, entry: Entry): State =
-    if (not(s.mayAppend(k, entry))) s
-    else { ...s, proposals: s.proposals.set(k, Set({ owner: r, epoch: s.at(r).epoch, entry: entry, votes: Set() })) }
+    { ...s, proposals: s.proposals.set(k, Set({ owner: r, epoch: s.at(r).epoch, entry: entry, votes: Set() })) }
+
+  pure def transact(s: State, r: int): State =
+    if (s.history.get("x").showsTransaction()) s else KEYS.fold(s, (t, k) => t.propose(r, k, "part"))
 
   pure def vote(s: State, k: Key, q: Set[int]): State = s.proposals.get(k).fold(s, (_, p) => {
     val voters = s.inEpoch(q, p.epoch).intersect(s.epochs[p.epoch].groups.flatten())
@@ -101,11 +88,18 @@ module reads {
       proposals: s.proposals.set(k, Set({ ...p, votes: p.votes.union(voters) })) }
   })
 
+  pure def hasQuorum(s: State, p: Proposal): bool =
+    s.at(p.owner).epoch == p.epoch and p.votes.isQuorum(s.epochs[p.epoch].groups, Q2)
+
+  /// The parts are decided together, and their owner executes them together. Others learn them separately.
   pure def decide(s: State, k: Key): State = s.proposals.get(k).fold(s, (_, p) => {
-    val slot = s.nextSlot(k, p.epoch)
-    if (s.at(p.owner).epoch != p.epoch or not(p.votes.isQuorum(s.epochs[p.epoch].groups, Q2))) s
-    else { ...s.changeRow(Set(p.owner), k, row => { ...row, known: slot, executed: slot }),
-      history: s.history.setBy(k, log => log.append(p.entry)), proposals: s.proposals.set(k, Set()) }
+    val together = if (p.entry == "part") KEYS else Set(k)
+    if (not(together.forall(j => s.proposals.get(j).exists(o => o.entry == p.entry and s.hasQuorum(o))))) s
+    else together.fold(s, (t, j) => {
+      val slot = s.nextSlot(j, p.epoch)
+      { ...t.changeRow(Set(p.owner), j, row => { ...row, known: slot, executed: slot }),
+        history: t.history.setBy(j, log => log.append(p.entry)), proposals: t.proposals.set(j, Set()) }
+    })
   })
 
   pure def learn(s: State, k: Key, source: int, q: Set[int]): State = {
@@ -168,7 +162,7 @@ module reads {
 
   pure def ask(s: State, r: int, k: Key): State = {
     val slot = s.rowOf(r, k).executed
-    if (slot == 0 or s.executedBy(r, k).isTied()) s
+    if (slot == 0) s
     else { ...s, round: s.round + 1,
       pending: Set({ reader: r, key: k, slot: slot, newest: s.newestOf(k), followsTransaction: s.isTransactionSeen }) }
   }
@@ -190,7 +184,7 @@ module reads {
     val confirmed = REPLICAS.filter(r => s.at(r).confirmedRound == s.round)
     if (not(confirmed.isQuorum(epoch.groups, Q1))) s
     else { ...s, pending: Set(), isTransactionSeen: s.isTransactionSeen or log.showsTransaction(),
-      answered: Set({ read: read, epoch: epoch, version: log.versionOf(), hasTransaction: log.showsTransaction() }) }
+      answered: Set({ read: read, epoch: epoch, version: log.length(), hasTransaction: log.showsTransaction() }) }
   })
 
   // ---- Invariants of the last answer

@@ -4,7 +4,7 @@ module reads_random {
   export reads.*
 
   pure def write(s: State, r: int, k: Key, entry: Entry, q: Set[int]): State =
-    if (s.mayAppend(k, entry)) s.propose(r, k, entry).vote(k, q).decide(k) else s
+    s.propose(r, k, entry).vote(k, q).decide(k)
   pure def spread(s: State, r: int, k: Key, entry: Entry, q: Set[int]): State = s.write(r, k, entry, q).learn(k, r, q)
   pure def readAt(s: State, r: int, k: Key, q: Set[int]): State = s.ask(r, k).confirm(q).answer()
   pure def syncAt(s: State, q: Set[int], from: Set[int]): State =
@@ -21,8 +21,7 @@ module reads_random {
     nondet absent = REPLICAS.oneOf()
     val most = REPLICAS.exclude(Set(absent))
     nondet q = Set(some, most).oneOf()
-    nondet entry = Set("write", "delete", "hold", "commit", "release", "no-op").filter(e => state.mayAppend(k, e))
-      .union(Set("write")).oneOf()
+    nondet entry = Set("write", "delete").oneOf()
     any {
       state' = state.write(r, k, entry, q).learn(k, r, some),
       state' = state.spread(r, k, entry, most),
@@ -38,7 +37,7 @@ module reads_random {
         state' = state.learn(k, r, q),
         state' = state.checkpoint(k, q).crash(some),
         state' = state.enter(q),
-        state' = state.spread(r, "y", "hold", q).spread(r, "x", "commit", q).write(r, "y", "release", q),
+        state' = state.transact(r).vote("x", most).vote("y", q).decide("x").learn(k, r, q),
       },
       any {
         state' = state.spread(r, k, "delete", most).sweep(k, most).enter(q),
@@ -70,8 +69,8 @@ module reads_random {
   action smallQuorum = state' = WRITTEN.overwritten().readAt(4, "x", Set(3, 4))
   action compactedVote =
     state' = WRITTEN.spread(1, "x", "write", PAIR).checkpoint("x", PAIR).crash(PAIR).readAt(4, "x", REST)
-  action heldKey = state' = WRITTEN.spread(1, "y", "hold", OLD).ask(4, "x").confirm(OLD)
-    .spread(1, "x", "commit", OLD).answer().readAt(4, "y", OLD)
+  action lostPart = state' = WRITTEN.transact(1).vote("x", OLD).decide("x").learn("x", 1, OLD)
+    .readAt(4, "x", OLD).readAt(4, "y", OLD)
   action secondRead = state' = WRITTEN.readAt(4, "x", REST).overwritten().readAt(4, "x", REST)
   action absentReader = state' = DEAD.reused().readAt(4, "x", OLD)
   action readAcrossSweep = state' = DEAD.reused().ask(4, "x").enter(OLD).confirm(OLD).answer()

@@ -12,6 +12,8 @@ module sweeps {
     frozen: Set[Key],
     // The slot up to which it reads HOME under a lease; -1 without a lease.
     leased: int,
+    // Whether HOME has the transaction's receipt.
+    hasReceipt: bool,
   }
   type State = {
     voters: int -> Voter,
@@ -19,10 +21,10 @@ module sweeps {
     attempts: int,
     // The sweep that has ended each epoch, from epoch 0 on.
     ended: List[Sweep],
-    // One transaction deletes HOME, and holds a key that is never erased. These voters have a vote for the hold.
-    holds: Set[int],
-    commitSlot: int,
-    commitEpoch: int,
+    // One transaction writes HOME and a key that is never erased. These voters have voted for its part in that key,
+    // and these cover its slot. transactions.qnt has the separate steps.
+    parts: Set[int],
+    covering: Set[int],
     isCommitted: bool,
     outcome: str,
     // The last slots in the current log of each key, and what has gone wrong.
@@ -36,8 +38,9 @@ module sweeps {
   pure val KEYS = Set(HOME, "local")
   pure val EMPTY = KEYS.mapBy(_ => 0)
   pure val START: State = {
-    voters: VOTERS.mapBy(_ => { epoch: 0, voted: EMPTY, executed: EMPTY, seal: 0, frozen: Set(), leased: -1 }),
-    running: Set(), attempts: 0, ended: [], holds: Set(), commitSlot: 0, commitEpoch: 0, isCommitted: false,
+    voters: VOTERS.mapBy(_ =>
+      { epoch: 0, voted: EMPTY, executed: EMPTY, seal: 0, frozen: Set(), leased: -1, hasReceipt: false }),
+    running: Set(), attempts: 0, ended: [], parts: Set(), covering: Set(), isCommitted: false,
     outcome: "open", proposed: EMPTY, chosen: EMPTY, erasedValue: false,
   }
 
@@ -63,7 +66,7 @@ module sweeps {
   /// A quorum promises, and those of its members that are reached vote for the next slot. A new owner finds a lease,
   /// and waits for its end, only if the log has a slot.
   pure def write(s: State, k: Key, q: Set[int], reached: Set[int]): State =
-    if (not(s.serves(q, k)) or (k == HOME and s.isCommitted and s.outcome == "open")) s else {
+    if (not(s.serves(q, k))) s else {
       val slot = s.lastIn(q, k) + 1
       val isChosen = q.intersect(reached).isQuorum(k)
       val t = s.change(q.intersect(reached), v =>
@@ -84,22 +87,26 @@ module sweeps {
 
   // ---- The transaction
 
-  /// A transaction waits until all proposals of its keys are decided. The fence of `settle` relies on that.
-  pure def hold(s: State, q: Set[int], reached: Set[int]): State =
-    if (s.commitSlot > 0 or not(s.serves(q, HOME)) or s.lastIn(q, HOME) != s.chosen.get(HOME)) s
-    else { ...s, holds: q.intersect(reached), commitSlot: s.lastIn(q, HOME) + 1,
-      commitEpoch: q.fold(0, (_, r) => s.at(r).epoch) }
+  /// A joint round. If it reaches no quorum, its part in HOME is lost.
+  pure def transact(s: State, q: Set[int], reached: Set[int]): State = {
+    val voters = q.intersect(reached)
+    if (s.parts != Set() or not(s.serves(q, HOME))) s
+    else if (not(voters.isQuorum(HOME))) { ...s, parts: voters }
+    else { ...s.write(HOME, q, voters).change(voters, v => { ...v, hasReceipt: true }),
+      parts: voters, isCommitted: true }
+  }
 
-  pure def commit(s: State, q: Set[int]): State =
-    if (s.holds.isQuorum(HOME) and s.serves(q, HOME) and q.forall(r => s.at(r).epoch == s.commitEpoch)
-      and s.lastIn(q, HOME) + 1 == s.commitSlot)
-      { ...s.write(HOME, q, q), isCommitted: true } else s
+  pure def cover(s: State, q: Set[int]): State = if (s.isCommitted) { ...s, covering: s.covering.union(q) } else s
 
-  /// Whoever finds a hold looks for the commit in the home's log. Without it, one decided slot there is the fence.
-  pure def settle(s: State, q: Set[int]): State =
-    if (s.outcome != "open" or s.holds.intersect(q) == Set() or not(s.serves(q, HOME))) s
-    else if (s.isCommitted and s.lastIn(q, HOME) >= s.commitSlot) { ...s, outcome: "released" }
-    else { ...s.write(HOME, q, q), outcome: "abandoned" }
+  pure def forget(s: State, q: Set[int]): State =
+    if (s.covering.isQuorum(HOME)) s.change(q, v => { ...v, hasReceipt: false }) else s
+
+  /// A quorum that finds the other part in doubt looks for the receipt in HOME.
+  pure def recover(s: State, q: Set[int]): State = {
+    val isInDoubt = s.parts.intersect(q) != Set() and s.covering.intersect(q) == Set()
+    if (s.outcome != "open" or not(isInDoubt) or not(s.serves(q, HOME))) s
+    else { ...s, outcome: if (q.exists(r => s.at(r).hasReceipt)) "part" else "no-op" }
+  }
 
   // ---- Sweeping
 
@@ -114,10 +121,10 @@ module sweeps {
   pure def freeze(s: State, w: Sweep, r: int): State = {
     val v = s.at(r)
     val earlier = w.participants.filter(p => s.at(p).seal == w.id)
-    val isTied = w.keys.contains(HOME) and s.holds.contains(r) and s.outcome == "open"
+    val isNeeded = w.keys.contains(HOME) and v.hasReceipt
     val areDead = w.keys.forall(k => v.executed.get(k) % 2 == 0 and v.voted.get(k) == v.executed.get(k)
       and earlier.forall(p => s.at(p).executed.get(k) == v.executed.get(k)))
-    if (w.participants.contains(r) and v.epoch == w.epoch and v.seal == 0 and areDead and not(isTied))
+    if (w.participants.contains(r) and v.epoch == w.epoch and v.seal == 0 and areDead and not(isNeeded))
       s.change(Set(r), _ => { ...v, seal: w.id, frozen: w.keys, leased: if (w.keys.contains(HOME)) -1 else v.leased })
     else s
   }
@@ -150,7 +157,7 @@ module sweeps {
       val erased = if (v.seal == last.id) v.frozen else s.erasedSince(v.epoch)
       s.change(Set(r), _ => { epoch: s.ended.length(), seal: 0, frozen: Set(),
         voted: v.voted.without(erased), executed: v.executed.without(erased),
-        leased: if (erased.contains(HOME)) -1 else v.leased })
+        leased: if (erased.contains(HOME)) -1 else v.leased, hasReceipt: v.hasReceipt and not(erased.contains(HOME)) })
     }
   }
 
@@ -166,5 +173,5 @@ module sweeps {
 
   val freshReads = VOTERS.forall(r => state.at(r).leased < 0 or state.at(r).leased % 2 == state.chosen.get(HOME) % 2)
 
-  val atomicity = state.outcome != (if (state.isCommitted) "abandoned" else "released")
+  val atomicity = state.outcome != (if (state.isCommitted) "no-op" else "part")
 }

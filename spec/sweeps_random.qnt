@@ -22,9 +22,9 @@ module sweeps_random {
       state' = state.write(k, most, some),
       state' = state.deleted(k, most),
       state' = state.lease(r, most),
-      state' = state.hold(most, some),
-      state' = state.commit(most),
-      state' = state.settle(most),
+      state' = state.transact(most, some),
+      state' = state.cover(some).forget(most),
+      state' = state.recover(most),
       state' = state.begin(Set(k, HOME), most).withNewest((t, w) => t.freezeAt(w, some)),
       state' = state.swept(k, most).enterAt(some),
       state' = state.enterAt(most),
@@ -42,7 +42,7 @@ module sweeps_random {
 
   val reusedWhileAbsent = state.chosen.get(HOME) > 0
     and VOTERS.exists(r => not(state.hasCurrentLog(r, HOME)) and state.at(r).voted.get(HOME) > 0)
-  val holdOutlivesHome = state.outcome == "open" and state.holds.exists(r => not(state.hasCurrentLog(r, HOME)))
+  val partOutlivesHome = state.outcome == "open" and state.parts.exists(r => not(state.hasCurrentLog(r, HOME)))
   val sealOfFailedSweep = VOTERS.exists(r => state.at(r).seal > 0 and state.at(r).epoch < state.ended.length()
     and not(Set(-1, state.at(r).seal).contains(state.ended[state.at(r).epoch].id)))
 
@@ -59,8 +59,8 @@ module sweeps_random {
     state' = DEAD.sealed("local", VOTERS).withNewest((t, w) => t.cancel(w, OTHERS)).swept(HOME, OTHERS).enter(3)
   action absentHolder = state' = DEAD.lease(3, VOTERS).swept(HOME, OTHERS).reused()
   action confirmAfterSeal = state' = DEAD.swept(HOME, OTHERS).lease(3, Set(2, 3)).reused()
-  action committedHome = state' = START.write(HOME, VOTERS, VOTERS).hold(VOTERS, VOTERS).commit(VOTERS)
-    .swept(HOME, OTHERS).enterAt(VOTERS).settle(VOTERS)
+  action committedHome = state' = START.write(HOME, VOTERS, VOTERS).transact(VOTERS, VOTERS)
+    .swept(HOME, OTHERS).enterAt(VOTERS).recover(VOTERS)
 }
 
 module three {

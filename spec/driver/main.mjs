@@ -30,10 +30,16 @@ const RANDOM = {
     witnesses: ['chosenWhileJoint', 'chosenUnderBothRules'],
     models: { raise: 100, move: 50, narrow: 30 },
   },
+  transactions: {
+    steps: 12,
+    invariants: ['agreement', 'atomicity', 'settledDryRun', 'noStuckReceipt'],
+    witnesses: ['repeatedRound', 'aborted', 'confirmingCommitted', 'forgottenUntilRestart', 'receiptNamesErased'],
+    models: { majority: 100, local: 60 },
+  },
   sweeps: {
     steps: 40,
     invariants: ['noResurrection', 'nothingLost', 'freshReads', 'atomicity'],
-    witnesses: ['reusedWhileAbsent', 'holdOutlivesHome', 'sealOfFailedSweep'],
+    witnesses: ['reusedWhileAbsent', 'partOutlivesHome', 'sealOfFailedSweep'],
     models: { three: 200 },
   },
   reads: {
