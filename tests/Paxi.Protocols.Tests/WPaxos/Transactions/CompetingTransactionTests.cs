@@ -14,19 +14,25 @@ public sealed class CompetingTransactionTests
     [Fact]
     public void Transfers_to_other_regions_do_not_stall_the_local_ones()
     {
+        // The 99th percentile of one run rests on 16 transfers, and varies by a third with the choice of accounts.
+        var times = Enumerable.Range(1, 3).SelectMany(TimeLocalTransfers).Order().ToList();
+
+        Assert.InRange(times[times.Count * 99 / 100], 0, 300);
+    }
+
+    private static List<double> TimeLocalTransfers(int seed)
+    {
         using var cluster = new ThreeRegionCluster();
-        var random = new Random(1);
+        var random = new Random(seed);
         var keys = Enumerable.Range(1, 3).Select(zone => cluster.Create(zone, $"{zone}/", Accounts)).ToArray();
 
-        var times = Run(cluster, clients: 18, TimeSpan.FromMilliseconds(30), seconds: 10, (zone, _) =>
+        return Run(cluster, clients: 18, TimeSpan.FromMilliseconds(30), seconds: 10, (zone, _) =>
         {
             var to = random.Next(10) == 0 ? ((zone + random.Next(2)) % 3) + 1 : zone;
             var account = random.Next(Accounts);
             var other = (account + 1 + random.Next(Accounts - 1)) % Accounts;
             return (Transfer(keys[zone - 1][account], keys[to - 1][other]), to == zone && zone != California);
         });
-
-        Assert.InRange(times[times.Count * 99 / 100], 0, 300);
     }
 
     /// <summary>Ohio serves the shared key, and needs 11 ms for a round.</summary>
