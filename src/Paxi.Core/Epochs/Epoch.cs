@@ -30,6 +30,9 @@ public sealed record Epoch
     /// <summary>The <see cref="Level"/> from which <c>wpaxos</c> runs phase 1 for ranges of new keys.</summary>
     internal const int RangesLevel = 8;
 
+    /// <summary>The <see cref="Level"/> from which each replica forgets the receipts of transactions itself.</summary>
+    internal const int LocalReceiptsLevel = 8;
+
     private const int MinVoterBytes = 4;
 
     /// <summary>The format of an epoch with a placement. The format without one has no number.</summary>

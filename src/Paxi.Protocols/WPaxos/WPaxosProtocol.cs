@@ -176,6 +176,7 @@ internal sealed class WPaxosProtocol : IProtocol
         var options = WPaxosOptions.Create(context.Settings) with
         {
             HasOwnQuorums = !promises.PlacementRules,
+            NeedsCleanupSlots = promises.HasLevels && context.Epoch.Level < Epoch.LocalReceiptsLevel,
             OwnPolicy = StealPolicy is { } create ? () => create(context.Settings) : null,
         };
         return promises.ErasesKeys && context.HasKeyValueStore ? options : options with { Reclaims = false };

@@ -39,12 +39,25 @@ internal static class PartBugs
     /// <summary>Rule 5: a recovery proposes its no-ops although the acceptors do not confirm its ballots.</summary>
     public static Plants NoOpIsNotConfirmed => Changes<Confirmed>(static answer => answer with { Refused = [] });
 
+    /// <summary>Rule 5: a recovery proposes its no-ops although an acceptor covers the slot.</summary>
+    public static Plants CoveredSlotGetsNoOp => Owners(Misreads(SlotCoverage.Covered, asIf: SlotCoverage.Uncovered));
+
     /// <summary>Rule 6: a recovery ignores the ballots that a part names, and so uses any ballot that it has.</summary>
     public static Plants OldBallotIsAccepted => ChangesVotes(static vote => vote.Share is { } share
         ? vote with { Share = share with { Places = [.. share.Places.Select(WithoutBallot)] } }
         : vote);
 
-    /// <summary>Rule 7: a part drops the previous slot's receipt, whichever objects that names.</summary>
+    /// <summary>Rule 7: a vote counts as a durable state. The router's change undoes that for recoveries.</summary>
+    public static Plants VoteCountsAsCovered =>
+        Reports(SlotCoverage.Uncovered, asIf: SlotCoverage.Covered).SetItems(CoveredSlotGetsNoOp);
+
+    /// <summary>Rule 7: a slot that is not covered counts as erased.</summary>
+    public static Plants VoteCountsAsErased => Reports(SlotCoverage.Uncovered, asIf: SlotCoverage.Empty);
+
+    /// <summary>Rule 7: a receipt waits for a slot of an erased log.</summary>
+    public static Plants ErasedSlotIsAwaited => Reports(SlotCoverage.Empty, asIf: SlotCoverage.Uncovered);
+
+    /// <summary>Rule 9: a part drops the previous slot's receipt, whichever objects that names.</summary>
     public static Plants ReceiptIsDroppedEarly => DropsReceipt(slotsBefore: 1);
 
     /// <summary>A sweep looks only at receipts, and not at the votes for parts that are not yet executed.</summary>
@@ -74,6 +87,11 @@ internal static class PartBugs
     private static Plants Changes<T>(Func<T, T> change) where T : notnull =>
         Owners(Seams.Intercepts(() => message => message is T chosen ? change(chosen) : message));
 
+    private static Plants Reports(SlotCoverage actual, SlotCoverage asIf) => Learner(Misreads(actual, asIf));
+
+    private static Plant Misreads(SlotCoverage actual, SlotCoverage asIf) =>
+        (right, context) => Props.Create(() => new Misreader(right, context, actual, asIf));
+
     private static Plants ChangesVotes(Func<Proposal, Proposal> change) =>
         Changes<Promise>(promise => promise with { Votes = [.. promise.Votes.Select(change)] });
 
@@ -88,6 +106,15 @@ internal static class PartBugs
         var own = put.Batch.IsNoOp ? part.Places[^1] : part.Primary;
         return put with { Share = part with { Drops = [.. part.Drops.Union([own.Slot - slotsBefore]).Order()] } };
     });
+
+    /// <summary>Changes the acceptors' answers for one role.</summary>
+    private sealed class Misreader(RoleDefinition right, ReplicaContext context, SlotCoverage actual, SlotCoverage asIf)
+        : Interposer(right, context)
+    {
+        protected override void OnReceive(object message) => Pass(message is CoverageKnown known
+            ? known with { Slots = [.. known.Slots.Select(slot => slot == actual ? asIf : slot)] }
+            : message);
+    }
 
     /// <summary>Lets a dry run overtake the decisions that arrive just before it.</summary>
     private sealed class DryRunFirst(RoleDefinition right, ReplicaContext context) : Interposer(right, context)

@@ -40,6 +40,9 @@ internal sealed class LossJournal
     private readonly VoteReplay _replay;
     private readonly List<JournalWrite> _writes = [];
 
+    /// <summary>Whether an object's slot determines its receipts, so that all survivors can rely on them.</summary>
+    private readonly bool _haveAllSameReceipts;
+
     /// <summary>
     /// The next object with votes, by the length of its name, because votes are sorted by that first.
     /// </summary>
@@ -49,6 +52,7 @@ internal sealed class LossJournal
 
     private LossJournal(ReplicaContext context, ZoneLoss loss, ExecutedLogFold durable)
     {
+        _haveAllSameReceipts = context.Epoch.Level < Epoch.LocalReceiptsLevel;
         (_durable, _states) = (durable, VoteReplay.CreateStates(context));
         (_store, _loss, _replay) = (context.Store, loss, new VoteReplay(_states));
     }
@@ -166,7 +170,8 @@ internal sealed class LossJournal
         var votes = WPaxosJournal.ReadVotes(_store).Where(vote => _loss.Restores(vote.Place.Object));
         var receipts = _durable.ReadStates().Where(stored => _loss.Restores(stored.Place.Object))
             .SelectMany(static stored => WPaxosWire.ReadHeader(stored.State).Header.Receipts);
-        return SurvivingRecords.Find(votes.Select(static vote => vote.Proposal), StateOf, receipts);
+        return SurvivingRecords.Find(
+            votes.Select(static vote => vote.Proposal), StateOf, _haveAllSameReceipts ? receipts : []);
 
         (long Slot, Share? Tie) StateOf(ObjectKey key) => _durable.FindState(key) is var (place, state)
             ? (place.Slot, WPaxosWire.ReadHeader(state).Header.Tie)
@@ -227,8 +232,7 @@ internal sealed class LossJournal
 
     /// <summary>
     /// The receipts stop naming the affected objects, which have no part in doubt, and whose logs may now end before
-    /// the named slots. The receipts themselves remain until <see cref="ReceiptCleanup"/> drops them, because another
-    /// object may need one for its part in doubt, or wait for the slot that drops it.
+    /// the named slots. The receipts themselves remain, because another object may need one for its part in doubt.
     /// </summary>
     private void WriteCheckpoint(Place place, Share? tie)
     {

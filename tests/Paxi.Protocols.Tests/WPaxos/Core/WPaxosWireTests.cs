@@ -288,6 +288,8 @@ public sealed class WPaxosWireTests : IDisposable
             new HistoryPage(s_from, 3, 9, [new(9, 3, new byte[] { 1, 2 })], new byte[] { 4 }),
             new Demand(s_from, PerSecond: 70_000),
             new Claims(s_from, RoundTripMilliseconds: [49], [1, ulong.MaxValue]),
+            new CoverageQuery(s_from, ulong.MaxValue, 13, places),
+            new CoverageKnown(s_from, ulong.MaxValue, 13, [SlotCoverage.Covered, SlotCoverage.Empty]),
             new StatePart(s_from, new Place(new ObjectKey("k"), new Ballot(3, s_from), 7), IsHeader: true, new byte[9]),
             new DiskNote(s_from, 1L << 28),
             new DiskNote(s_from, 1L << 29) { Limit = (new ReplicaId(2, 3), 5000) },

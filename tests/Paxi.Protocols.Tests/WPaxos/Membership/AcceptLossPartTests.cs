@@ -20,7 +20,7 @@ public sealed class AcceptLossPartTests : IDisposable
     private static readonly Ballot s_ballot =
         Enumerable.Range(0, 1000).Aggregate(Ballot.Zero, static (last, _) => last.Next(new ReplicaId(3, 1)));
 
-    private readonly LossCluster _zones = new();
+    private int _level = 8;
 
     /// <summary>What the survivors have of one part.</summary>
     public enum Found
@@ -37,46 +37,60 @@ public sealed class AcceptLossPartTests : IDisposable
         OvertakenVote,
     }
 
-    public void Dispose() => _zones.Dispose();
+    private LossCluster Zones => field ??= new(options: new() { SupportedLevel = _level });
+
+    public void Dispose() => Zones.Dispose();
 
     [Theory]
     [InlineData(Found.Vote, Found.Vote, Found.Vote, "new new new")]
     [InlineData(Found.Vote, Found.OvertakenVote, Found.Vote, "new new new")]
-    [InlineData(Found.Receipt, Found.Vote, Found.Vote, "new new new")]
-    [InlineData(Found.Vote, Found.Vote, Found.Receipt, "new new new")]
+    [InlineData(Found.Receipt, Found.Vote, Found.Vote, "new new new", 7)]
+    [InlineData(Found.Vote, Found.Vote, Found.Receipt, "new new new", 7)]
     [InlineData(Found.Vote, Found.Vote, Found.Nothing, "old old old")]
     [InlineData(Found.Nothing, Found.Vote, Found.Vote, "old old old")]
     [InlineData(Found.Vote, Found.Vote, Found.VoteAfterGap, "old old old")]
     [InlineData(Found.Vote, Found.OvertakenVote, Found.Nothing, "old old old")]
-    [InlineData(Found.Nothing, Found.Vote, Found.Receipt, "old new new")]
+    [InlineData(Found.Nothing, Found.Vote, Found.Receipt, "old new new", 7)]
     [InlineData(Found.Vote, Found.Nothing, Found.DecidedVote, "new old new")]
     public void A_part_takes_effect_only_if_its_record_is_decided_or_complete(
-        Found first, Found second, Found third, string expected)
+        Found first, Found second, Found third, string expected, int level = 8)
     {
+        _level = level;
         LoseDuringTransaction(first, second, third);
-        Assert.Null(_zones.Remove());
+        Assert.Null(Zones.Remove());
         AssertSettled(expected);
     }
 
     [Theory]
     [InlineData(Found.Vote, Found.Vote, "new new new")]
-    [InlineData(Found.Receipt, Found.Vote, "new new new")]
-    [InlineData(Found.Vote, Found.Receipt, "new new new")]
+    [InlineData(Found.Receipt, Found.Vote, "new new new", 7)]
+    [InlineData(Found.Vote, Found.Receipt, "new new new", 7)]
     [InlineData(Found.Nothing, Found.Vote, "old old old")]
     [Trait("Category", "swarm")]
-    public void The_outcome_survives_a_crash_between_the_batches(Found first, Found last, string expected)
+    public void The_outcome_survives_a_crash_between_the_batches(
+        Found first, Found last, string expected, int level = 8)
     {
+        _level = level;
         for (var number = 0; number < 1100; number++)
         {
-            _zones.ClientIn(3).SendOutsideHistory(new Set($"east/m{number}", default), static _ => { });
+            Zones.ClientIn(3).SendOutsideHistory(new Set($"east/m{number}", default), static _ => { });
         }
 
         LoseDuringTransaction(first, Found.Vote, last);
-        var batches = _zones.RestartAfterEachBatch(new ReplicaId(2, 1));
-        Assert.Null(_zones.Remove());
+        var batches = Zones.RestartAfterEachBatch(new ReplicaId(2, 1));
+        Assert.Null(Zones.Remove());
 
         AssertSettled(expected);
         Assert.Equal(2, batches.Count(static batch => batch.Table == LossJournal.Table));
+    }
+
+    /// <summary>Another survivor may have the same slot without the receipt, and must reach the same result.</summary>
+    [Fact]
+    public void A_receipt_that_can_be_forgotten_decides_no_other_part()
+    {
+        LoseDuringTransaction(Found.Receipt, Found.Vote, Found.Vote);
+        Assert.Null(Zones.Remove());
+        AssertSettled("new old old");
     }
 
     // Only a record from before a change of the rules has both restored and other keys, so these tests store it.
@@ -87,10 +101,10 @@ public sealed class AcceptLossPartTests : IDisposable
     [InlineData("east/a", "east/k")]
     public void A_receipt_that_names_a_lost_log_is_dropped(string holder, string lost)
     {
-        _zones.Lose();
+        Zones.Lose();
         Store(StateWithReceipt(PlaceOf(holder, 7), PlaceOf(lost, 7)));
 
-        Assert.Null(_zones.Remove());
+        Assert.Null(Zones.Remove());
         AssertNoReceiptRemains();
     }
 
@@ -99,11 +113,11 @@ public sealed class AcceptLossPartTests : IDisposable
     [InlineData("total")]
     public void Receipts_that_name_each_other_across_the_prefixes_are_dropped(string key)
     {
-        _zones.Lose();
+        Zones.Lose();
         var (kept, restored) = (PlaceOf(key, 7), PlaceOf("east/k", 7));
         Store(StateWithReceipt(kept, restored), StateWithReceipt(restored, kept));
 
-        Assert.Null(_zones.Remove());
+        Assert.Null(Zones.Remove());
         AssertNoReceiptRemains();
     }
 
@@ -114,7 +128,7 @@ public sealed class AcceptLossPartTests : IDisposable
     [InlineData("total", false)]
     public void A_part_in_doubt_in_another_prefix_is_resolved_by_what_survives(string key, bool hasReceipt)
     {
-        _zones.Lose();
+        Zones.Lose();
         var (inDoubt, restored) = (PlaceOf(key, 1), PlaceOf("east/k", 7));
         Place[] places = [.. new[] { inDoubt, restored }.OrderBy(static place => place.Object)];
         var part = new Share(ShareKind.Part, new(1, 1), places, Batch.NoOp, []) { HasChanges = true };
@@ -122,14 +136,14 @@ public sealed class AcceptLossPartTests : IDisposable
         Store(VoteFor(new Proposal(inDoubt, commands, part)));
         Store(hasReceipt ? [StateWithReceipt(restored, inDoubt)] : []);
         var isProposedAgain = false;
-        _zones.Plant = (_, context) => context.Sending((_, message) =>
+        Zones.Plant = (_, context) => context.Sending((_, message) =>
         {
             isProposedAgain |= message is Accepts accepts && accepts.Proposals.Any(one => one.Share?.Id == part.Id);
             return message;
         });
 
-        Assert.Null(_zones.Remove());
-        _zones.Put(1, key, "free");
+        Assert.Null(Zones.Remove());
+        Zones.Put(1, key, "free");
         Assert.Equal(hasReceipt, isProposedAgain);
         AssertNoReceiptRemains();
     }
@@ -156,16 +170,16 @@ public sealed class AcceptLossPartTests : IDisposable
     }
 
     private JournalWrite StateWithReceipt(Place place, Place other) => WPaxosJournal.State(
-        place, new ReplicatedObjects(new KeyValueStore(), WPaxosOptions.Create(_zones.Cluster.Settings).Sessions),
+        place, new ReplicatedObjects(new KeyValueStore(), WPaxosOptions.Create(Zones.Cluster.Settings).Sessions),
         new StateHeader(Tie: null, [new Receipt(new(1, 1), place.Slot, [other])]));
 
     /// <param name="found">One for each key.</param>
     private void LoseDuringTransaction(params Found[] found)
     {
-        Array.ForEach(s_keys, key => _zones.Put(3, key, "old"));
-        _zones.Advance(1);
+        Array.ForEach(s_keys, key => Zones.Put(3, key, "old"));
+        Zones.Advance(1);
         var parts = new Dictionary<ObjectKey, Proposal>();
-        _zones.Leaks = (_, message) => message switch
+        Zones.Leaks = (_, message) => message switch
         {
             Decided decided => decided with { Proposals = [.. decided.Proposals.Where(Leaks)] },
             ObjectState => null,
@@ -173,15 +187,15 @@ public sealed class AcceptLossPartTests : IDisposable
         };
         foreach (var key in s_keys.Where((_, index) => found[index] == Found.VoteAfterGap))
         {
-            _zones.Put(3, key, "lost");
+            Zones.Put(3, key, "lost");
         }
 
-        _zones.Do(3, WriteAll("new"));
-        _zones.Advance(0.2);
-        _zones.Lose();
+        Zones.Do(3, WriteAll("new"));
+        Zones.Advance(0.2);
+        Zones.Lose();
 
         // The survivors write their executed logs before they restart.
-        _zones.Advance(5);
+        Zones.Advance(5);
         Store([.. parts.Values.SelectMany(part => VotesOf(part, FoundOf(part)))]);
 
         Found FoundOf(Proposal part) => found[Array.FindIndex(s_keys, key => new ObjectKey(key) == part.Place.Object)];
@@ -201,32 +215,32 @@ public sealed class AcceptLossPartTests : IDisposable
     /// <summary>Writes to the journal of one survivor, from which the removal must copy.</summary>
     private void Store(params JournalWrite[] writes)
     {
-        var node = _zones.Cluster.Node(LossCluster.Driver);
+        var node = Zones.Cluster.Node(LossCluster.Driver);
         node.Crash();
         Array.ForEach(writes, write => node.Disk.Store(write));
         node.Start();
-        _zones.Advance(1);
+        Zones.Advance(1);
     }
 
     private void AssertSettled(string expected)
     {
         AssertNoReceiptRemains();
-        Assert.Equal(expected, string.Join(' ', s_keys.Select(key => _zones.Read(2, key)!.Text)));
-        _zones.Do(1, WriteAll("later"));
+        Assert.Equal(expected, string.Join(' ', s_keys.Select(key => Zones.Read(2, key)!.Text)));
+        Zones.Do(1, WriteAll("later"));
     }
 
     private void AssertNoReceiptRemains()
     {
-        _zones.AssertSound();
-        for (var left = 30; left > 0 && _zones.Cluster.Epochs.Newest.Voters.Any(HasReceipt); left--)
+        Zones.AssertSound();
+        for (var left = 30; left > 0 && Zones.Cluster.Epochs.Newest.Voters.Any(HasReceipt); left--)
         {
-            _zones.Advance(1);
+            Zones.Advance(1);
         }
 
-        Assert.DoesNotContain(_zones.Cluster.Epochs.Newest.Voters, HasReceipt);
-        _zones.AssertSound();
+        Assert.DoesNotContain(Zones.Cluster.Epochs.Newest.Voters, HasReceipt);
+        Zones.AssertSound();
 
         bool HasReceipt(ReplicaId id) =>
-            !_zones.Cluster.StatusOf(id)!.Roles.Any(static role => role.Values.Contains(new("receipts", "0")));
+            !Zones.Cluster.StatusOf(id)!.Roles.Any(static role => role.Values.Contains(new("receipts", "0")));
     }
 }

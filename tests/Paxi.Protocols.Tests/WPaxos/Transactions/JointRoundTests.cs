@@ -101,7 +101,7 @@ public sealed class JointRoundTests : CoordinatorSpec
         Place[] places = [new(Key("x"), Ballot(0, "1.1"), 1), new(Key("y"), Ballot(0, "1.1"), 1)];
         var part = new Share(ShareKind.Part, new TransactionId(9, 1), places, Batch.NoOp, []) { HasChanges = true };
         var write = new Proposal(places[1] with { Slot = 2 }, Block(5, 2, "y=1"), Decided: 1);
-        var due = new CleanupsDue([new CleanUp(Key("y"), [1])]);
+        var due = new CleanupsDue([new CleanUp(places[1], [1])], AreUrgent: false);
         Propose("y=2");
         PromisedWith(new Proposal(places[1], Batch.NoOp, part), write);
 

@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
@@ -25,6 +26,9 @@ internal enum Topic
     /// <summary>An announcement that a slot is decided, or the key's state after that slot.</summary>
     Decision,
     Handover,
+
+    /// <summary>The question whether a slot is covered. The other places of the message are lost with it.</summary>
+    Coverage,
 }
 
 /// <summary>The part of a message that concerns one key.</summary>
@@ -82,6 +86,13 @@ internal sealed class PartCluster : IDisposable
     /// <param name="keys">Separated by spaces.</param>
     public static Transact SetAll(string keys, string value) =>
         new([.. keys.Split(' ').Select(key => new Set(key, value))]);
+
+    /// <summary>Writes the key a, which has no room for the receipts of two such transactions.</summary>
+    public static Conditional WithLongNames(int number)
+    {
+        var others = Enumerable.Range(0, 600).Select(index => $"k{number}/{index}".PadRight(1000, '-'));
+        return new([], [.. others.Prepend("a").Select(static key => new Actors.Store.Put(key, "1"u8.ToArray()))], []);
+    }
 
     public void Dispose() => Simulated.Dispose();
 
@@ -152,6 +163,7 @@ internal sealed class PartCluster : IDisposable
             Prepare prepare when !Passes(Topic.Prepare, new(prepare.Object, default, 0)) => null,
             Promise promise when !Passes(Topic.Promise, new(promise.Object, default, 0)) => null,
             Handover handover when !Passes(Topic.Handover, new(handover.Object, default, 0)) => null,
+            CoverageQuery query when !query.Places.All(place => Passes(Topic.Coverage, place)) => null,
             Accepts accepts => Split(
                 to, accepts with { Decided = [.. accepts.Decided.Where(IsLearned)] },
                 place => Passes(Topic.Proposal, place)),

@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Epochs;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
@@ -21,6 +22,9 @@ public sealed class PartCounterexampleTests
     /// <summary>Requests steal their keys, and no timeout of a replica ends during a schedule.</summary>
     private static readonly ClusterOptions s_options =
         new() { Settings = "steal.adaptive = off, election-timeout = 10s" };
+
+    /// <summary>Slots drop the receipts.</summary>
+    private static readonly ClusterOptions s_level7 = s_options with { SupportedLevel = Epoch.LocalReceiptsLevel - 1 };
 
     [Fact]
     public void A_dry_run_sees_all_earlier_slots()
@@ -61,14 +65,74 @@ public sealed class PartCounterexampleTests
         cluster.Do("1.1", SetAll("a b", "3"));
         CrashCoordinator(cluster);
         return cluster.Read("1.2", "a b");
-    });
+    }, s_level7);
 
     [Fact]
     public void A_part_leaves_a_receipt() => Refute(NoReceipts, Agreement, "2 3", OverwriteSecondKey);
 
     [Fact]
     public void A_receipt_stays_until_the_other_keys_have_later_slots() =>
-        Refute(ReceiptIsDroppedEarly, Agreement, "2 3", OverwriteSecondKey);
+        Refute(ReceiptIsDroppedEarly, Agreement, "2 3", OverwriteSecondKey, s_level7);
+
+    [Fact]
+    public void A_receipt_stays_until_a_quorum_covers_the_named_slots() =>
+        Refute(VoteCountsAsCovered, Agreement, "2 2", WaitWithoutDecisionOfFirstKey);
+
+    [Fact]
+    public void A_slot_with_votes_is_not_erased() =>
+        Refute(VoteCountsAsErased, Agreement, "2 2", WaitWithoutDecisionOfFirstKey);
+
+    [Fact]
+    public void A_no_op_needs_an_uncovered_slot() => Refute(CoveredSlotGetsNoOp, Agreement, "2 2", static cluster =>
+    {
+        // The record is decided in slot 2. 1.3 wins a with its part in doubt, and waits for b.
+        cluster.IsLost = static message => IsDecisionOfA(message) || IsHiddenFromThief(message);
+        cluster.Do("1.1", SetAll("a b", "2"));
+        cluster.Steal("1.3", "a");
+        cluster.Pass(1);
+
+        // The others cover both slots, and forget their receipts.
+        cluster.IsLost = IsHiddenFromThief;
+        cluster.Until(() => cluster.HasReceipts(0));
+
+        // 1.3 wins b, and fetches its state. It still has the highest ballot of a.
+        cluster.IsLost = static message => IsDecisionOfA(message) && message.To == "1.3";
+        return cluster.Read("1.3", "a b");
+
+        static bool IsHiddenFromThief(KeyMessage message) => message is { From: "1.1", Topic: Topic.Promise }
+            or { From: "1.3", Topic: Topic.Prepare, Key: "b" } or { To: "1.3", Topic: Topic.Decision }
+            or { Topic: Topic.Handover };
+    }, s_options with { Settings = "steal.adaptive = off, election-timeout = 3s" });
+
+    /// <summary>1.3 executes both parts, but forgets no receipt before b is erased.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_receipt_that_names_an_erased_key_is_forgotten(bool isAbsent)
+    {
+        var options = new ClusterOptions { IsNew = true, Settings = EagerSweeps };
+        Assert.Equal(("no receipt left", null), Run(null, Schedule, options));
+        Assert.Equal("a receipt left", Run(ErasedSlotIsAwaited, Schedule, options).Values);
+
+        string Schedule(PartCluster cluster)
+        {
+            cluster.IsLost = message => isAbsent && message is { Topic: Topic.Coverage, From: "1.3" };
+            cluster.Do("1.1", new Transact([new Set("a", "2"), new Delete("b")]));
+            cluster.Pass(1);
+            if (isAbsent)
+            {
+                cluster.Simulated.Node("1.3").Crash();
+            }
+
+            // Otherwise, 1.3 takes part in the sweep, and its executed log brings the receipt in a back.
+            cluster.Until(() => cluster.Erased.Contains("b"));
+            cluster.Pass(1);
+            cluster.Simulated.Node("1.3").Restart();
+            cluster.Heal();
+            cluster.Pass(10);
+            return cluster.HasReceipts(0) ? "no receipt left" : "a receipt left";
+        }
+    }
 
     [Fact]
     public void A_no_op_needs_a_confirmed_ballot() => Refute(NoOpIsNotConfirmed, Agreement, "3 3", static cluster =>
@@ -97,7 +161,7 @@ public sealed class PartCounterexampleTests
         cluster.Steal("1.2", "a");
         cluster.Pass(2);
         return cluster.Read("1.2", "a b");
-    });
+    }, s_level7);
 
     /// <summary>1.3 still takes itself for the owner of b, so it has seen no vote for the part.</summary>
     [Fact]
@@ -115,7 +179,7 @@ public sealed class PartCounterexampleTests
     [Fact]
     public void A_sweep_keeps_a_key_that_a_receipt_names()
     {
-        var options = new ClusterOptions { IsNew = true, Settings = EagerSweeps };
+        var options = s_level7 with { IsNew = true, Settings = EagerSweeps };
         Assert.Equal("kept, no receipt left", Run(null, Schedule, options).Values);
         Assert.Equal("erased, a receipt left", Run(SweepBugs.TiesAreIgnored.Plants, Schedule, options).Values);
 
@@ -173,6 +237,16 @@ public sealed class PartCounterexampleTests
         return cluster.Read("1.2", "a b");
     }
 
+    /// <summary>Only the coordinator covers the part in a, while the replicas ask about their receipts.</summary>
+    private static string WaitWithoutDecisionOfFirstKey(PartCluster cluster)
+    {
+        cluster.IsLost = IsDecisionOfA;
+        cluster.Do("1.1", SetAll("a b", "2"));
+        cluster.Pass(31);
+        CrashCoordinator(cluster);
+        return cluster.Read("1.2", "a b");
+    }
+
     /// <summary>Waits for a sweep, which the deletion of another key causes.</summary>
     /// <returns>What it has done with b.</returns>
     private static string Sweep(PartCluster cluster)
@@ -193,10 +267,11 @@ public sealed class PartCounterexampleTests
 
     /// <param name="check">The check that fails with the bug.</param>
     /// <param name="values">What the schedule returns without the bug.</param>
-    private static void Refute(Plants bug, string check, string values, Func<PartCluster, string> schedule)
+    private static void Refute(
+        Plants bug, string check, string values, Func<PartCluster, string> schedule, ClusterOptions? options = null)
     {
-        Assert.Equal((values, null), Run(null, schedule));
-        Assert.Equal(check, Run(bug, schedule).Check);
+        Assert.Equal((values, null), Run(null, schedule, options));
+        Assert.Equal(check, Run(bug, schedule, options).Check);
     }
 
     private static (string Values, string? Check) Run(

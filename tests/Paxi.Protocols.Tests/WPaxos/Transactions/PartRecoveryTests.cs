@@ -21,6 +21,8 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         Assert.Equal("x", Asked());
     }
 
+    private ReplicaId[] Phase1Quorum => [.. Quorums.Members.Where(static member => member.Node <= 2)];
+
     [Fact]
     public void If_all_parts_are_found_they_are_proposed_in_a_round_that_names_the_new_ballots()
     {
@@ -80,6 +82,7 @@ public sealed class PartRecoveryTests : CoordinatorSpec
     {
         FindPrimaryExecuted();
         var confirm = Sent<Confirm>()[0].Message;
+        Report(confirm, SlotCoverage.Uncovered, Phase1Quorum);
         Tell(new Confirmed(Replica("1.1"), confirm.Start, confirm.Round, []));
         AssertNothingIsProposed();
 
@@ -88,11 +91,38 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         VoteFor("y 2");
     }
 
+    /// <summary>The receipt may have been forgotten because any one zone covers the slot of y.</summary>
+    [Fact]
+    public void The_no_op_waits_until_a_phase_1_quorum_does_not_cover_its_slot()
+    {
+        FindPrimaryExecuted();
+        var confirm = Sent<Confirm>()[0].Message;
+        Tell(new Confirmed(Replica("1.1"), confirm.Start, confirm.Round, []));
+        Tell(new Confirmed(Replica("1.2"), confirm.Start, confirm.Round, []));
+        Report(confirm, SlotCoverage.Uncovered, Phase1Quorum[..^1]);
+        AssertNothingIsProposed();
+
+        Report(confirm, SlotCoverage.Empty, Phase1Quorum[^1..]);
+        VoteFor("y 1");
+        VoteFor("y 2");
+    }
+
+    [Fact]
+    public void If_an_acceptor_covers_the_slot_the_part_is_proposed_alone()
+    {
+        FindPrimaryExecuted();
+        Report(Sent<Confirm>()[0].Message, SlotCoverage.Covered, [Replica("3.3")]);
+
+        VoteFor("y 1 Part");
+        VoteFor("y 2");
+    }
+
     [Fact]
     public void If_the_confirmation_is_refused_nothing_is_proposed()
     {
         FindPrimaryExecuted();
         var confirm = Sent<Confirm>()[0].Message;
+        Report(confirm, SlotCoverage.Uncovered, Phase1Quorum);
         Tell(new Confirmed(Replica("1.1"), confirm.Start, confirm.Round, []));
         Tell(new Confirmed(Replica("1.2"), confirm.Start, confirm.Round, [new Refused(0, Key("y"), Ballot(5, "2.1"))]));
         Tell(new Confirmed(Replica("1.3"), confirm.Start, confirm.Round, []));
@@ -100,9 +130,13 @@ public sealed class PartRecoveryTests : CoordinatorSpec
         AssertNothingIsProposed();
     }
 
+    private void Report(Confirm confirm, SlotCoverage slot, ReplicaId[] acceptors) =>
+        Array.ForEach(acceptors, from => Tell(new CoverageKnown(from, confirm.Start, confirm.Round, [slot])));
+
     private void ConfirmBallots()
     {
         var confirm = Sent<Confirm>()[0].Message;
+        Report(confirm, SlotCoverage.Uncovered, Phase1Quorum);
         Tell(new Confirmed(Replica("1.1"), confirm.Start, confirm.Round, []));
         Tell(new Confirmed(Replica("1.2"), confirm.Start, confirm.Round, []));
     }

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
@@ -9,7 +10,7 @@ using static Paxi.Protocols.Tests.WPaxos.PartCluster;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>The recovery of interrupted transactions, and the cleanup of receipts. 1.1 is the coordinator.</summary>
+/// <summary>The recovery of interrupted transactions, and the removal of receipts. 1.1 is the coordinator.</summary>
 [Trait("Category", "medium")]
 public sealed class PartScenarioTests
 {
@@ -47,7 +48,7 @@ public sealed class PartScenarioTests
         using var cluster = new PartCluster(new ClusterOptions());
         CrashAfterVotes(cluster, voted);
         cluster.Until(() => cluster.Simulated.Ledger.PositionsOf(new ReplicaId(1, 3))
-            .Count(static position => position.Value > 1) == 3 && cluster.HasReceipts(0));
+            .Count(static position => position.Value > 1) == voted.Split(' ').Length && cluster.HasReceipts(0));
 
         Assert.Equal(values, cluster.Read("1.3", "a b c"));
     }
@@ -151,11 +152,14 @@ public sealed class PartScenarioTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Idle_keys_lose_their_receipts_and_deleted_keys_are_then_swept(bool ownerCrashes)
+    [InlineData(false, 7)]
+    [InlineData(false, 8)]
+    [InlineData(true, 8)]
+    public void Idle_keys_lose_their_receipts_and_deleted_keys_are_then_swept(bool ownerCrashes, int level)
     {
-        using var cluster = new PartCluster(new ClusterOptions { IsNew = true, Settings = EagerSweeps });
+        using var cluster = new PartCluster(new() { IsNew = true, Settings = EagerSweeps, SupportedLevel = level });
+        var isCoverageAsked = false;
+        cluster.OnSend = message => isCoverageAsked |= message is CoverageQuery;
         cluster.Do("1.1", SetAll("a b c d", "1"));
         cluster.Do("1.1", new Transact([new Delete("a"), new Set("b", "2"), new Delete("c")]));
         Assert.True(cluster.HasReceipts(4));
@@ -171,13 +175,64 @@ public sealed class PartScenarioTests
         cluster.Simulated.Start();
         AssertConverges(cluster);
         Assert.True(cluster.HasReceipts(0));
+
+        // Release 1f541300 cannot read the question.
+        Assert.Equal(level == 8, isCoverageAsked);
     }
 
     [Fact]
-    public void A_hot_key_with_cold_partners_keeps_committing_within_its_receipt_limit()
+    public void A_transaction_takes_one_slot_in_each_key()
+    {
+        using var cluster = new PartCluster(new ClusterOptions());
+        cluster.Do("1.1", SetAll("a b c", "1"));
+        cluster.Until(() => cluster.HasReceipts(0));
+
+        var positions = cluster.Simulated.Ledger.PositionsOf(new ReplicaId(1, 3));
+        Assert.Equal([1, 1, 1], positions.Select(static position => position.Value));
+    }
+
+    /// <summary>A replica that forgets nothing would otherwise have a state that fits no message.</summary>
+    [Fact]
+    public void Receipts_are_forgotten_in_order_and_at_the_latest_beyond_the_limit()
+    {
+        var (hot, receipts) = (new ObjectKey("a"), new Receipts());
+        for (var slot = 1; slot <= 5000; slot++)
+        {
+            Place[] places = [new(hot, default, slot), new(new ObjectKey($"k{slot}".PadRight(1000)), default, 1)];
+            receipts.Apply(places[0], new Share(ShareKind.Part, new(1, slot), places, Batch.NoOp, []));
+        }
+
+        Receipt[] held = [.. receipts.Of(hot)];
+        Assert.InRange(held.Sum(static receipt => receipt.Size), Receipts.MaxOwnerBytes + 2000, Receipts.MaxBytes);
+        Assert.Equal(5000, held[^1].Slot);
+
+        receipts.Release([new(hot, held[1])]);
+        Assert.Equal(held, receipts.Of(hot));
+        receipts.Release([new(hot, held[0])]);
+        Assert.Equal(held[2..], receipts.Of(hot));
+    }
+
+    /// <summary>The owner has no room, because no quorum reports what it covers.</summary>
+    [Fact]
+    public void A_part_waits_while_its_key_is_full_of_receipts()
+    {
+        using var cluster = new PartCluster(new ClusterOptions { IsNew = true });
+        cluster.IsLost = static message => message.Topic == Topic.Coverage;
+        cluster.Do("1.1", WithLongNames(0));
+        var replies = cluster.Begin("1.1", WithLongNames(1) with { Timeout = TimeSpan.FromSeconds(30) });
+        cluster.Pass(1);
+        Assert.Empty(replies);
+
+        cluster.Heal();
+        cluster.Until(() => replies.Count > 0);
+        Assert.Equal(Outcome.Done, replies[0].Outcome);
+    }
+
+    [Fact]
+    public void At_level_7_a_hot_key_with_cold_partners_keeps_committing_within_its_receipt_limit()
     {
         const int Limit = 1 << 20, Partners = 60, NameBytes = 1000;
-        using var cluster = new PartCluster(new ClusterOptions());
+        using var cluster = new PartCluster(new ClusterOptions { SupportedLevel = 7 });
         var (hot, receipts, lastSlot, mostBytes) = (new ObjectKey("a"), new Receipts(), 0L, 0L);
         cluster.OnSend = message =>
         {

@@ -31,11 +31,11 @@ public sealed class TransactionLatencyTests
         AssertOneRoundTripEach(cluster, Transfer("a", "b"), Transfer("b", "c"), Write("a"), Write("c"));
     }
 
-    /// <summary>A cleanup that stays due makes another replica take the key from its owner.</summary>
+    /// <summary>At level 7, a cleanup slot must find room among the writes.</summary>
     [Fact]
     public void A_key_whose_writers_fill_the_pipeline_drops_its_receipt_and_keeps_its_owner()
     {
-        using var cluster = new ThreeRegionCluster(nodes: 1);
+        using var cluster = new ThreeRegionCluster(nodes: 1, level: 7);
         var (simulated, owner) = (cluster.Simulated, new ReplicaId(1, 1));
         cluster.Do(California, Write("a"));
         for (var writer = 0; writer < 16; writer++)

@@ -28,7 +28,7 @@ internal sealed class SplitStates
         ];
     }
 
-    /// <summary>Returns the state once both parts are here. A slot has one header, so any two answers match.</summary>
+    /// <summary>Returns the state once both parts are here. Any two answers for one slot match.</summary>
     public ObjectState? Join(StatePart part)
     {
         if (!_pending.Remove(part.From, out var other) || other.Place != part.Place || other.IsHeader == part.IsHeader)

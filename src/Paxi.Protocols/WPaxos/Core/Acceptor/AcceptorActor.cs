@@ -29,6 +29,7 @@ internal sealed class AcceptorActor : RoleActor
     // The acceptor's part in each addition to the paper.
     private readonly AcceptorRanges _ranges;
     private readonly AcceptorReads _reads;
+    private readonly CoverageReporter _coverage;
     private readonly AcceptorStorage _storage;
     private readonly AcceptorCatchUp _catchUp;
     private readonly AcceptorSweep _sweep;
@@ -54,6 +55,7 @@ internal sealed class AcceptorActor : RoleActor
             Rounds = retained?.Rounds ?? [],
         };
         _membership = new AcceptorMembership(context, _state, _storage, _sweep, Self);
+        _coverage = new CoverageReporter(context, _state, Self);
         _limit = new VoteLimit(context, options, table, clock, log);
         _voter = new ObjectVoter(context, _state, _storage, _limit, _sweep.Frozen, log);
         _decisions = new DecisionTracker(context, _state, Self);
@@ -118,6 +120,9 @@ internal sealed class AcceptorActor : RoleActor
                 break;
             case IRangeMessage range:
                 _ranges.Receive(range);
+                break;
+            case CoverageQuery query:
+                _coverage.OnQuery(query);
                 break;
             case IStorageMessage storage:
                 _storage.Receive(storage);

@@ -35,7 +35,7 @@ internal enum ShareKind : byte
     /// <summary>An object's changes. They take effect only together with the other parts of the same record.</summary>
     Part = 8,
 
-    /// <summary>A slot without commands, which follows a part or drops receipts.</summary>
+    /// <summary>Below feature level 8: a slot without commands, which follows a part or drops receipts.</summary>
     Cleanup = 9,
 }
 
@@ -79,7 +79,7 @@ internal sealed record Share(ShareKind Kind, TransactionId Id, IReadOnlyList<Pla
     /// <summary>Whether <see cref="States"/> has changes, as it has from feature level 6 on.</summary>
     internal bool HasChanges { get; init; }
 
-    /// <summary>The slots whose receipts a part or a cleanup drops from its own object.</summary>
+    /// <summary>Below feature level 8: the slots whose receipts a part or a cleanup drops from its object.</summary>
     internal IReadOnlyList<long> Drops { get; init; } = [];
 
     /// <summary>The approximate encoded size, in bytes.</summary>
@@ -147,6 +147,12 @@ internal sealed record Receipt(TransactionId Id, long Slot, IReadOnlyList<Place>
 {
     /// <summary>The approximate encoded size, in bytes.</summary>
     public int Size { get; } = 32 + WPaxosWire.SizeOf(Others);
+
+    /// <summary>How many passes of <c>ReceiptForgetting</c> have visited it here. It is not stored.</summary>
+    public int Passes { get; set; }
+
+    /// <summary>Whether this replica knows that no recovery needs it. It is not stored.</summary>
+    public bool IsReleased { get; set; }
 }
 
 /// <summary>What transactions have left in an object. It is stored and copied with the object's state.</summary>

@@ -115,6 +115,9 @@ internal sealed record WPaxosOptions : ProtocolOptions
     /// <summary>The maximum number of owner actors. Beyond it, the least recently used are passivated early.</summary>
     public int MaxOwners { get; init; }
 
+    /// <summary>Whether the feature level allows replicas that drop a receipt only when a slot says so.</summary>
+    internal bool NeedsCleanupSlots { get; init; }
+
     /// <summary>Reads the settings from the section <c>paxi</c>.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     public static WPaxosOptions Create(Config paxi) => new(paxi);

@@ -52,6 +52,9 @@ internal static class WPaxosTags
 
     public const byte Claims = 116;
     public const byte StatePart = 117;
+    public const byte CoverageQuery = 118;
+    public const byte CoverageKnown = 119;
+
     public const byte PrepareRange = 124;
     public const byte RangePromise = 125;
     public const byte HigherRange = 126;

@@ -23,7 +23,8 @@ internal sealed record Checkpointed(IReadOnlyList<Place> Places) : INoSerializat
 
 /// <summary>
 /// Acceptor → learner: the votes in decided slots, which a checkpoint would remove, have reached the checkpoint
-/// threshold. Some may predate the start of the roles. The message is repeated while this is true.
+/// threshold. Some may predate the start of the roles. The message is repeated while this is true. It is also sent
+/// when a replica waits for a decided slot to be covered, in order to forget a receipt.
 /// </summary>
 internal sealed record CheckpointWanted : INoSerializationVerificationNeeded, IStorageMessage
 {

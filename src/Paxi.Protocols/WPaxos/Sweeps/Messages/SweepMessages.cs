@@ -41,8 +41,9 @@ namespace Paxi.Protocols.WPaxos;
 //   2. Every member keeps the list on disk until all voters have applied it (SweepHistory.cs).
 //   3. A voter copies the lists that it has missed before it adopts a later epoch (MissedSweeps.cs). Before its roles
 //      start, it erases everything of those keys, whatever the slot. Its votes on other keys remain.
-//   4. One of those votes may be for a part that names an erased key. If its record was decided, that key had dropped
-//      its receipt, so the part is never in doubt. Otherwise the key's new log lacks the record, and a no-op follows.
+//   4. One of those votes may be for a part that names an erased key. If its record was decided, that key had lost
+//      its receipt, so the part gets no no-op. Otherwise the key's new log lacks the record, and a no-op follows. The
+//      voter's receipts may name an erased key too, and it forgets them by rule 7 in TransactionMessages.cs.
 //      Likewise, a hold whose primary is erased was not decided or is already resolved. If it is decided later, it is
 //      abandoned.
 //

@@ -11,7 +11,9 @@ internal sealed class LearnerTransactions(LearnerContext learner, ExecutedObject
 {
     private readonly LearnerTable _table = objects.Table;
     private readonly GroupRunner _groups = new(learner.Replica, objects.States);
-    private readonly ReceiptCleanup _cleanup = new(learner.Replica, learner.Options, objects.Table, objects.Receipts);
+    private readonly IReceiptRemoval _removal = learner.Options.NeedsCleanupSlots
+        ? new ReceiptCleanup(learner.Replica, learner.Options, objects.Table, objects.Receipts)
+        : new ReceiptForgetting(learner.Replica, learner.Options, objects.Receipts);
 
     public void Receive(object message, IActorRef sender)
     {
@@ -27,6 +29,13 @@ internal sealed class LearnerTransactions(LearnerContext learner, ExecutedObject
             case ReceiptQuery query:
                 OnReceiptQuery(query, sender);
                 break;
+            case CoverageKnown known:
+                if (_removal is not ReceiptForgetting forgetting || !forgetting.TryTake(known))
+                {
+                    learner.Tell(WPaxosRoles.Owners, known);
+                }
+
+                break;
             case TieQuery query:
                 objects.Ties.OnQuery(query, sender);
                 break;
@@ -39,7 +48,7 @@ internal sealed class LearnerTransactions(LearnerContext learner, ExecutedObject
         }
     }
 
-    public void OnHeartbeat() => _cleanup.Step(learner.Now);
+    public void OnHeartbeat() => _removal.Step(learner.Now);
 
     public (string Name, object Value)[] Status() =>
         [("tied", objects.Ties.Count), ("receipts", objects.Receipts.Objects.Count)];
@@ -52,7 +61,7 @@ internal sealed class LearnerTransactions(LearnerContext learner, ExecutedObject
             return;
         }
 
-        if (_cleanup.PlanDrops(query.Places) is { } drops)
+        if (_removal.PlanDrops(query.Places) is { } drops)
         {
             query.IsAnswered = true;
             var tried = _groups.Try(query);

@@ -1,13 +1,13 @@
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Decides which receipts may be dropped (rule 7 in TransactionMessages.cs). An object that keeps getting parts drops
-/// them in those. An idle one gets cleanup slots from its owner. If all objects of a record stay idle, they take turns:
+/// Has slots drop the receipts below feature level 8 (rule 9 in TransactionMessages.cs). An object that keeps getting
+/// parts drops them in those. An idle one gets cleanup slots from its owner. If all objects of a record stay idle, they
+/// take turns:
 /// <code>
 /// the primary    a slot after its part
 /// the others     a slot that drops the receipt, because the primary has a later slot
@@ -15,16 +15,10 @@ namespace Paxi.Protocols.WPaxos;
 /// </code>
 /// </summary>
 internal sealed class ReceiptCleanup(
-    ReplicaContext context, WPaxosOptions options, LearnerTable table, Receipts receipts)
+    ReplicaContext context, WPaxosOptions options, LearnerTable table, Receipts receipts) : IReceiptRemoval
 {
-    /// <summary>The limit for one object's receipts, which must fit a message. A single one may exceed it.</summary>
-    private const int MaxObjectBytes = 1 << 20;
-
     /// <summary>A part checks this many of the oldest receipts, so that its cost does not grow with the list.</summary>
     private const int ChecksPerPart = 64;
-
-    /// <summary>The limit for the objects in one request to replace their owners.</summary>
-    private const int MaxUnsettled = 256;
 
     /// <summary>
     /// The election timeouts without a part after which an object is idle. A record must wait for a cleanup slot, so
@@ -32,15 +26,8 @@ internal sealed class ReceiptCleanup(
     /// </summary>
     private const int IdleTimeouts = 2;
 
-    /// <summary>After one to two times this many election timeouts, a due cleanup needs another owner.</summary>
-    private const int OverdueTimeouts = 4;
-
-    private readonly Random _random = context.Random("receipts");
     private TimeSpan _nextStepAt;
 
-    /// <summary>Chooses the receipts that each part of a new record drops.</summary>
-    /// <param name="places">The record's objects, in ascending order.</param>
-    /// <returns>Null if an object has no room for another receipt until other objects are cleaned up.</returns>
     public long[][]? PlanDrops(IReadOnlyList<Place> places)
     {
         // The record takes effect only together with a later slot in each of its own objects.
@@ -48,18 +35,14 @@ internal sealed class ReceiptCleanup(
         var drops = new long[places.Count][];
         for (var index = 0; index < drops.Length; index++)
         {
-            var held = receipts.Objects.GetValueOrDefault(places[index].Object);
-            var added = index == 0 ? WPaxosWire.SizeOf(places) : WPaxosWire.SizeOf(places[0]);
-            var isFull = held?.Bytes + added > MaxObjectBytes;
-            Receipt[] dropped =
-            [
-                .. (held?.Items ?? []).Take(isFull ? int.MaxValue : ChecksPerPart)
-                    .Where(receipt => receipt.Others.All(other => included.Contains(other.Object) || IsPast(other))),
-            ];
-            var left = (held?.Bytes ?? 0) - dropped.Sum(static receipt => (long)receipt.Size);
-            if (left > 0 && left + added > MaxObjectBytes)
+            var held = receipts.Of(places[index].Object);
+            var bytes = receipts.Objects.GetValueOrDefault(places[index].Object)?.Bytes ?? 0;
+            var checks = Receipts.HasRoom(bytes, places, index) ? ChecksPerPart : int.MaxValue;
+            Receipt[] dropped = [.. held.Take(checks).Where(receipt => !receipt.Others.Any(IsAwaited))];
+            if (!Receipts.HasRoom(bytes - dropped.Sum(static receipt => (long)receipt.Size), places, index))
             {
-                ExpediteNamedBy(held!);
+                var awaited = held.SelectMany(static receipt => receipt.Others).Where(IsAwaited);
+                Request([.. awaited.Select(place => new CleanUp(table.Find(place.Object), []))], areUrgent: true);
                 return null;
             }
 
@@ -67,9 +50,10 @@ internal sealed class ReceiptCleanup(
         }
 
         return drops;
+
+        bool IsAwaited(Place place) => !included.Contains(place.Object) && !IsPast(place);
     }
 
-    /// <summary>Asks the router for the cleanups that are due. Call it with each heartbeat.</summary>
     public void Step(TimeSpan now)
     {
         if (receipts.Objects.Count == 0 || now < _nextStepAt)
@@ -79,45 +63,17 @@ internal sealed class ReceiptCleanup(
 
         _nextStepAt = now + (options.ElectionTimeout / 4);
         var due = new List<CleanUp>();
-        var unsettled = new List<(ObjectKey, Ballot)>();
         foreach (var (key, held) in receipts.Objects)
         {
             held.CheckAt ??= now + (IdleTimeouts * options.ElectionTimeout);
-            if (now < held.CheckAt)
+            if (now >= held.CheckAt && FindCleanup(key, held) is { } cleanup)
             {
-                continue;
-            }
-
-            if (FindCleanup(key, held) is not { } cleanup)
-            {
-                held.Deadline = null;
-                continue;
-            }
-
-            due.Add(cleanup);
-            held.CheckAt = now + options.ElectionTimeout;
-
-            // The last owner may only have restarted its roles. It asks first, so that the object stays in its zone.
-            // The other deadlines are randomized, so that one replica asks before the others do.
-            var ballot = table.Find(key).Ballot;
-            held.Deadline ??= now + (options.ElectionTimeout
-                * (ballot.Owner == context.Self ? 1 : OverdueTimeouts * (1 + _random.NextDouble())));
-            if (now >= held.Deadline && unsettled.Count < MaxUnsettled)
-            {
-                held.Deadline = null;
-                unsettled.Add((key, ballot));
+                due.Add(cleanup);
+                held.CheckAt = now + options.ElectionTimeout;
             }
         }
 
-        if (due.Count > 0)
-        {
-            context.Role(WPaxosRoles.Owners).Tell(new CleanupsDue(due), ActorRefs.NoSender);
-        }
-
-        if (unsettled.Count > 0)
-        {
-            context.Role(WPaxosRoles.Owners).Tell(new Unsettled(unsettled), ActorRefs.NoSender);
-        }
+        Request(due, areUrgent: false);
     }
 
     private CleanUp? FindCleanup(ObjectKey key, ObjectReceipts held)
@@ -125,20 +81,16 @@ internal sealed class ReceiptCleanup(
         long[] drops = [.. held.Items.Where(receipt => receipt.Others.All(IsPast)).Select(static one => one.Slot)];
         var last = held.Items[^1];
         var endsWithPrimaryPart = last.Slot == table.Executed(key) && last.Others.All(other => key < other.Object);
-        return drops.Length > 0 || endsWithPrimaryPart ? new CleanUp(key, drops) : null;
+        return drops.Length > 0 || endsWithPrimaryPart ? new CleanUp(table.Find(key), drops) : null;
     }
 
     private bool IsPast(Place place) => table.Executed(place.Object) > place.Slot;
 
-    private void ExpediteNamedBy(ObjectReceipts held)
+    private void Request(List<CleanUp> cleanups, bool areUrgent)
     {
-        foreach (var other in held.Items.SelectMany(static receipt => receipt.Others))
+        if (cleanups.Count > 0)
         {
-            // An object with a deadline has been asked already.
-            if (receipts.Objects.GetValueOrDefault(other.Object) is { Deadline: null } named)
-            {
-                named.CheckAt = TimeSpan.Zero;
-            }
+            context.Role(WPaxosRoles.Owners).Tell(new CleanupsDue(cleanups, areUrgent), ActorRefs.NoSender);
         }
     }
 }

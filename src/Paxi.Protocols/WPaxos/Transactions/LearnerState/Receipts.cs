@@ -3,15 +3,25 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The receipts of all objects (rules 4 and 7 in TransactionMessages.cs). They are part of each object's replicated
-/// state, so only its slots add and drop them. An instance passes to the next epoch with the learner's table.
+/// The receipts of all objects (rules 4, 7 and 8 in TransactionMessages.cs). They are stored and copied with each
+/// object's state, but may differ between replicas. An instance passes to the next epoch with the learner's table.
 /// </summary>
 internal sealed class Receipts
 {
+    /// <summary>The limit for one object's receipts at its owner. A single one may exceed it.</summary>
+    public const int MaxOwnerBytes = 1 << 20;
+
+    /// <summary>The limit at every replica, with which the receipts still fit into a message.</summary>
+    public const int MaxBytes = 2 * MaxOwnerBytes;
+
     private readonly Dictionary<ObjectKey, ObjectReceipts> _objects = [];
 
     /// <summary>The objects that have at least one receipt.</summary>
     public IReadOnlyDictionary<ObjectKey, ObjectReceipts> Objects => _objects;
+
+    /// <summary>Whether an object with receipts of this size may get the part at that index of a new record.</summary>
+    public static bool HasRoom(long bytes, IReadOnlyList<Place> places, int index) =>
+        bytes == 0 || bytes + (index == 0 ? WPaxosWire.SizeOf(places) : WPaxosWire.SizeOf(places[0])) <= MaxOwnerBytes;
 
     public IReadOnlyList<Receipt> Of(ObjectKey key) => _objects.GetValueOrDefault(key)?.Items ?? [];
 
@@ -42,10 +52,29 @@ internal sealed class Receipts
         if (_objects.TryGetValue(key, out var receipts))
         {
             receipts.Drop(share.Drops);
-            if (receipts.Items.Count == 0)
+            Forget(key, receipts);
+        }
+    }
+
+    /// <summary>Forgets these receipts, each as soon as the older ones of its object are forgotten.</summary>
+    public void Release(List<HeldReceipt> unneeded)
+    {
+        unneeded.ForEach(static held => held.Receipt.IsReleased = true);
+        foreach (var (key, _) in unneeded)
+        {
+            if (_objects.TryGetValue(key, out var receipts))
             {
-                _objects.Remove(key);
+                Forget(key, receipts);
             }
+        }
+    }
+
+    private void Forget(ObjectKey key, ObjectReceipts receipts)
+    {
+        receipts.ForgetOldest();
+        if (receipts.Items.Count == 0)
+        {
+            _objects.Remove(key);
         }
     }
 
@@ -60,7 +89,10 @@ internal sealed class Receipts
     }
 }
 
-/// <summary>The receipts of one object, and the local schedule of its <see cref="ReceiptCleanup"/>.</summary>
+/// <summary>A receipt, and the object that has it.</summary>
+internal readonly record struct HeldReceipt(ObjectKey Object, Receipt Receipt);
+
+/// <summary>The receipts of one object.</summary>
 internal sealed class ObjectReceipts
 {
     private readonly List<Receipt> _items = new(1);
@@ -70,11 +102,8 @@ internal sealed class ObjectReceipts
 
     public long Bytes { get; private set; }
 
-    /// <summary>When the object is next checked; null if it has had a part since the last check.</summary>
+    /// <summary>When <c>ReceiptCleanup</c> next checks the object; null if it has had a part since then.</summary>
     public TimeSpan? CheckAt { get; set; }
-
-    /// <summary>When the owner counts as unable to clean up; null while no cleanup is due.</summary>
-    public TimeSpan? Deadline { get; set; }
 
     public void Add(Receipt receipt)
     {
@@ -83,10 +112,23 @@ internal sealed class ObjectReceipts
         CheckAt = null;
     }
 
+    /// <summary>Removes the oldest receipts while they are released, or there are too many (rule 8).</summary>
+    public void ForgetOldest()
+    {
+        // Removing many at once keeps the replay of a busy object's log linear.
+        var limit = Bytes > Receipts.MaxBytes ? Receipts.MaxBytes / 4 * 3 : Receipts.MaxBytes;
+        var count = 0;
+        while (count < _items.Count && (_items[count].IsReleased || (Bytes > limit && count < _items.Count - 1)))
+        {
+            Bytes -= _items[count++].Size;
+        }
+
+        _items.RemoveRange(0, count);
+    }
+
     /// <param name="slots">In ascending order. A slot without a receipt is ignored.</param>
     public void Drop(IReadOnlyList<long> slots)
     {
-        Deadline = null;
         var (read, kept) = (0, 0);
         foreach (var slot in slots)
         {

@@ -26,14 +26,22 @@ namespace Paxi.Protocols.WPaxos;
 //      primary's part names if that is in doubt too. It looks at the named slots:
 //        one has a receipt    it proposes the parts in doubt again, each alone
 //        all are in doubt     it proposes a new joint round, which names its own ballots
-//        otherwise            it proposes no-ops, after a Q2 quorum has confirmed its ballots in the parts in doubt
+//        otherwise            it asks the acceptors about the slots in doubt, and then proposes no-ops
+//      The no-ops need a Q1 quorum that covers none of those slots, and a Q2 quorum that confirms its ballots in them.
+//      A slot that an acceptor covers is known to be decided.
 //   6. Fresh ballots. Without a receipt, a recovery needs a ballot above the named one in each unexecuted slot, and
 //      otherwise repeats phase 1. Only after an epoch change may an owner that still has all ballots of a round repeat
 //      that round. This includes the parts that it had not yet proposed: their objects were reserved for the round,
 //      so their ballots have proposed nothing else in those slots.
-//   7. Dropping receipts. A slot drops a receipt only if each other object that the receipt names has a slot after its
-//      part, which is executed or belongs to the same new record. Idle objects get such slots from their owners
-//      (ReceiptCleanup.cs).
+//   7. Forgetting receipts. A replica forgets a receipt when it and a Q2 quorum cover each slot that the receipt names
+//      (ReceiptForgetting.cs). A restart, a fetched state or an absence from a sweep can leave it with a receipt that
+//      names an erased log. So it is also enough that a Q1 quorum knows nothing of the slot, after the receipt existed.
+//   8. Room. An object's receipts are forgotten in order, and its owner proposes a part only if they then fit a limit.
+//      So a replica that executes the part may forget the oldest ones beyond that limit without asking.
+//   9. Cleanup slots. Below feature level 8, replicas may run release 1f541300, which cannot report what it covers.
+//      There, nothing is forgotten, and no-ops need only the Q2 quorum. Instead, a slot drops a receipt if each object
+//      that the receipt names has a slot after its part, which is executed or belongs to the same new record. Idle
+//      objects get such slots from their owners (ReceiptCleanup.cs).
 //
 // Safety. Let a joint round r be decided. We show that in each of its slots, every proposal of a higher ballot is a
 // part of the same record, and names ballots that are at least r's. Take the first proposal that is not. Its phase 1
@@ -41,11 +49,13 @@ namespace Paxi.Protocols.WPaxos;
 // 6 a new round names higher ones. So it is a no-op of rule 5, for one of two reasons.
 // - Another slot had another highest vote, under a ballot above the named one, and so above r's. But that phase 1 met
 //   r's quorum too, and so found the part.
-// - Another slot was executed without a receipt. It had the part, so rule 7 had dropped the receipt. That receipt named
-//   an object in doubt: the primary, or else all objects. So a later slot of that object was already decided, in some
-//   ballot b, with a vote that states the part's slot as decided. If the recovery's ballot were above b, its phase 1
-//   would have seen that, and rule 3 would apply. So it is below b, and a Q1 quorum had promised b before the recovery
-//   asked for its confirmation, which therefore failed.
+// - Another slot was executed without a receipt, or its log was erased. It had the part, so some replica had removed
+//   the receipt, before the recovery asked the acceptors. That receipt named a slot in doubt: the primary's, or else
+//   all slots. By rule 7, a Q2 quorum covered that slot, because every Q1 quorum knows of r's votes. Covered slots stay
+//   so across restarts and epochs (SyncMessages.cs), so the recovery's Q1 quorum reported it. Or by rule 9, a later
+//   slot of that object was decided in some ballot b, with a vote that states the part's slot as decided. If the
+//   recovery's ballot were above b, its phase 1 would have seen that, and rule 3 would apply. So it is below b, which a
+//   Q1 quorum had promised, and the recovery's Q2 quorum reported it.
 // So a decided record is in all its slots. Conversely, a part is executed only after a joint round is decided: by rule
 // 2, by a receipt, or by rule 3. There the part is decided again by an ordinary phase 2. If the slot was decided in a
 // lower ballot, Paxos ensures that the highest vote has that value. If in a higher one, that phase 2 gets no quorum.
@@ -62,11 +72,13 @@ namespace Paxi.Protocols.WPaxos;
 //   That one is refused alone, in a slot of its first object, and those behind it form the next group.
 // - Backups and sweeps see only parts, for which a group is one transaction. A part has one change for each
 //   transaction, so watches see each of them.
-// - A sweep erases no object that has a receipt, or that a receipt or an unexecuted part names (SweepMessages.cs). So
-//   if a part in doubt names an erased log, either its record was never decided, or rule 7 had dropped the receipt,
-//   and the confirmation fails as above.
+// - A sweep erases no object that has a receipt at a participant, or that a receipt or an unexecuted part names there
+//   (SweepMessages.cs). So an erased log is like a slot without a receipt, and has no part in doubt itself.
 // - Without a quorum, as after the loss of a zone, votes are executed as if decided. A part is then executed only if
-//   its record is known to be decided, or all parts are found (SurvivingRecords.cs).
+//   its record is known to be decided, or all parts are found (SurvivingRecords.cs). All survivors of a zone must reach
+//   the same result, so they ignore receipts if some of them may have forgotten one.
+//
+// spec/transactions.qnt specifies these rules.
 //
 // A transaction across placement rules is refused: if the zone with one part were lost, objects that should survive
 // that would stay in doubt forever. Competing transactions queue at one replica, and ContendedObjects.cs shows why they
@@ -145,11 +157,13 @@ internal sealed record ReceiptKnown(long Number, bool HasReceipt)
     : INoSerializationVerificationNeeded, ITransactionMessage;
 
 /// <summary>Learner → router: pass each of these to its owner actor, if this replica owns the object.</summary>
-internal sealed record CleanupsDue(IReadOnlyList<CleanUp> Objects)
+/// <param name="AreUrgent">Whether a transaction waits for them, so that other replicas' objects are taken.</param>
+internal sealed record CleanupsDue(IReadOnlyList<CleanUp> Objects, bool AreUrgent)
     : INoSerializationVerificationNeeded, ITransactionMessage;
 
 /// <summary>Router → owner: unless a transaction uses the object, propose a slot that drops these receipts.</summary>
-internal sealed record CleanUp(ObjectKey Object, IReadOnlyList<long> Drops)
+/// <param name="Last">The object's last executed slot.</param>
+internal sealed record CleanUp(Place Last, IReadOnlyList<long> Drops)
     : INoSerializationVerificationNeeded, ITransactionMessage;
 
 /// <summary>

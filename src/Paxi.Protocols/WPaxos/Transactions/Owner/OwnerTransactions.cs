@@ -314,11 +314,11 @@ internal sealed class OwnerTransactions(IReservableOwner owner)
         }
     }
 
-    // Dropping receipts (rule 7).
+    // Cleanup slots, below feature level 8 (rule 9).
 
     private void OnCleanUp(CleanUp cleanup)
     {
-        if (cleanup.Object == Key && owner.Slots is not null)
+        if (cleanup.Last.Object == Key && owner.Slots is not null)
         {
             _cleanup = cleanup;
             owner.Fill();

@@ -114,6 +114,9 @@ internal sealed class Coordinator : IAttemptHost
             case ReceiptKnown known:
                 _recovery.OnReceiptKnown(known);
                 break;
+            case CoverageKnown known:
+                _recovery.OnCoverageKnown(known);
+                break;
             case DoubtEnded ended:
                 _backOffs.OnSettled(ended.Id);
                 break;

@@ -1,3 +1,4 @@
+using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Quorums;
 
@@ -16,7 +17,7 @@ internal sealed class PartRecovery(
     IAttemptHost host, RouterContext router, OwnerPool owners, RunningAttempts attempts, JointRounds rounds,
     BackOffs backOffs)
 {
-    /// <summary>The recoveries that have asked the acceptors to confirm their ballots, by the round's number.</summary>
+    /// <summary>The recoveries that have asked the acceptors for a confirmation, by the round's number.</summary>
     private readonly SortedDictionary<long, PartSettlement> _confirming = [];
 
     /// <summary>Asks the learner for a receipt in the objects whose slots are decided.</summary>
@@ -62,8 +63,7 @@ internal sealed class PartRecovery(
 
     public void OnConfirmed(Confirmed confirmed)
     {
-        if (_confirming.GetValueOrDefault(confirmed.Round) is not { HasEnded: false, Step: Confirming step } recovery
-            || confirmed.Start != router.Start || !router.IsFromMember(confirmed.From))
+        if (FindConfirming(confirmed.From, confirmed.Start, confirmed.Round) is not var (recovery, step))
         {
             return;
         }
@@ -75,14 +75,30 @@ internal sealed class PartRecovery(
 
         if (confirmed.Refused.Count == 0)
         {
-            step.Answered = step.Answered.With(router.Quorums.IndexOf(confirmed.From));
+            step.Confirmed = step.Confirmed.With(router.Quorums.IndexOf(confirmed.From));
         }
 
-        // The placement rules may have changed, so the objects need not have the same quorums.
-        if (step.Request.Places.All(place => router.VotersOf(place.Object).Quorums.IsPhase2Quorum(step.Answered)))
+        AbortIfConfirmed(recovery, step);
+    }
+
+    public void OnCoverageKnown(CoverageKnown known)
+    {
+        if (FindConfirming(known.From, known.Start, known.Round) is not var (recovery, step)
+            || known.Slots.Count != step.Ballots.Places.Count)
         {
-            Close(recovery, DoubtsOf(recovery), isDecided: false);
+            return;
         }
+
+        // A covered slot is decided, so rule 3 applies to it. It may have a no-op, so the other parts stay in doubt.
+        var covered = DoubtsOf(recovery).Where((_, at) => known.Slots[at] == SlotCoverage.Covered).ToList();
+        if (covered.Count > 0)
+        {
+            Close(recovery, covered, isDecided: true);
+            return;
+        }
+
+        step.Uncovered = step.Uncovered.With(router.Quorums.IndexOf(known.From));
+        AbortIfConfirmed(recovery, step);
     }
 
     /// <summary>Repeats the unanswered requests for a confirmation.</summary>
@@ -92,7 +108,7 @@ internal sealed class PartRecovery(
         {
             if (recovery is { HasEnded: false, Step: Confirming step })
             {
-                router.Send(router.Neighbours.All.Except(step.Answered), step.Request);
+                Ask(step);
             }
             else
             {
@@ -161,11 +177,39 @@ internal sealed class PartRecovery(
         var places = recovery.Places(after: 1);
         var request = new Confirm(
             router.Self, router.Start, router.NextRound(), doubts.ConvertAll(doubt => places[doubt.Index]));
-        recovery.Step = new Confirming(request);
+        var coverage = router.Options.NeedsCleanupSlots
+            ? null
+            : new CoverageQuery(request.From, request.Start, request.Round, request.Places);
+        var step = new Confirming(request, coverage);
+        recovery.Step = step;
         recovery.Question = null;
         _confirming.Add(request.Round, recovery);
         UnreserveAllBut(recovery, doubts);
-        router.Send(router.Neighbours.All, request);
+        Ask(step);
+    }
+
+    private void Ask(Confirming step)
+    {
+        router.Send(router.Neighbours.All.Except(step.Confirmed), step.Ballots);
+        if (step.Coverage is { } coverage)
+        {
+            router.Send(router.Neighbours.All.Except(step.Uncovered), coverage);
+        }
+    }
+
+    private (PartSettlement Recovery, Confirming Step)? FindConfirming(ReplicaId from, ulong start, long round) =>
+        _confirming.GetValueOrDefault(round) is { HasEnded: false, Step: Confirming step } recovery
+        && start == router.Start && router.IsFromMember(from)
+            ? (recovery, step)
+            : null;
+
+    private void AbortIfConfirmed(PartSettlement recovery, Confirming step)
+    {
+        // The placement rules may have changed, so the objects need not have the same quorums.
+        if (step.Ballots.Places.All(place => step.IsConfirmedBy(router.VotersOf(place.Object).Quorums)))
+        {
+            Close(recovery, DoubtsOf(recovery), isDecided: false);
+        }
     }
 
     /// <summary>Proposes each part again by itself if the record is decided, and otherwise a no-op.</summary>
@@ -195,9 +239,17 @@ internal sealed class PartRecovery(
     /// <summary>The learner must report whether there is a receipt.</summary>
     private sealed record Inspecting : TransactionStep;
 
-    /// <summary>The acceptors must confirm the ballots, because the receipt may have been dropped.</summary>
-    private sealed record Confirming(Confirm Request) : TransactionStep
+    /// <summary>The acceptors must confirm that the parts are in doubt, because a receipt may be gone.</summary>
+    /// <param name="Coverage">Null below feature level 8, where no receipt is forgotten.</param>
+    private sealed record Confirming(Confirm Ballots, CoverageQuery? Coverage) : TransactionStep
     {
-        public VoteSet Answered { get; set; }
+        /// <summary>The members that have promised no higher ballot.</summary>
+        public VoteSet Confirmed { get; set; }
+
+        /// <summary>The members that cover none of the slots.</summary>
+        public VoteSet Uncovered { get; set; }
+
+        public bool IsConfirmedBy(QuorumSystem quorums) =>
+            quorums.IsPhase2Quorum(Confirmed) && (Coverage is null || quorums.IsPhase1Quorum(Uncovered));
     }
 }
