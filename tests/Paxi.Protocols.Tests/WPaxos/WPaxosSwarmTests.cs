@@ -49,7 +49,16 @@ public sealed class WPaxosSwarmTests
     public void Sweeps_under_faults(WorkloadKind workload)
     {
         var seeds = Seeds("wpaxos", s_small with { ZoneSizes = [1, 1, 1], Workload = workload }, RunPlanner.Sweeps);
-        Assert.InRange(seeds.Take(8).Sum(static run => Run("wpaxos", run).Coverage["sweeps"]), 3, long.MaxValue);
+        var coverage = new Coverage();
+        foreach (var run in seeds.Take(8))
+        {
+            coverage.Add(Run("wpaxos", run).Coverage);
+        }
+
+        string[] inRanges =
+            [RangeCoverage.Created, RangeCoverage.CreatedAgain, RangeCoverage.Contested, RangeCoverage.TakenOver];
+        Assert.InRange(coverage["sweeps"], 3, long.MaxValue);
+        Assert.All(workload == WorkloadKind.Keys ? inRanges : [], name => Assert.True(coverage[name] > 0, name));
     }
 
     [Fact]

@@ -111,6 +111,9 @@ internal sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEven
     /// <summary>Whether clients use the times to live, revisions and watches of single keys, in any workload.</summary>
     internal bool UsesKeyLeases { get; init; }
 
+    /// <summary>Whether clients keep creating keys under prefixes, so that replicas acquire ranges.</summary>
+    internal bool CreatesKeys { get; init; }
+
     /// <summary>The zone that is lost and removed at the end of the run, or null.</summary>
     internal ushort? LostZone { get; init; }
 
@@ -163,6 +166,7 @@ internal sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEven
 
         text.Append(UsesLocks ? "more clients: locks and imports\n" : "");
         text.Append(UsesKeyLeases ? "more clients: times to live, revisions and watches\n" : "");
+        text.Append(CreatesKeys ? "more clients: new keys under prefixes\n" : "");
         text.Append(LostZone is { } zone ? FormattableString.Invariant($"lost at the end: zone {zone}\n") : "");
         return text.ToString();
     }

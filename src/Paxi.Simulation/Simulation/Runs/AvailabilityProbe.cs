@@ -40,12 +40,12 @@ internal sealed class AvailabilityProbe(RunContext run, ProbeClients probes)
     }
 
     /// <summary>
-    /// Reads the keys of the locks, as <see cref="ReadEverything"/> reads the others. After its owner has crashed, an
-    /// object with its own log completes its last slots only at its next request.
+    /// Reads the locks and the created keys, as <see cref="ReadEverything"/> reads the others. After its owner has
+    /// crashed, an object with its own log completes its last slots only at its next request.
     /// </summary>
-    public bool ReadLockKeys()
+    public bool ReadOtherKeys()
     {
-        if (!run.HasLocks || !run.Cluster.Protocol.Promises.HasKeyLogs)
+        if (!(run.HasLocks || run.Plan.CreatesKeys) || !run.Cluster.Protocol.Promises.HasKeyLogs)
         {
             return true;
         }

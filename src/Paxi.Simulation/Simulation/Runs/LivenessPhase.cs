@@ -117,7 +117,7 @@ internal sealed class LivenessPhase(
 
     private bool StoreServes() =>
         _availability.WriteEverywhere() && _objectLogs.WriteEverything() && _convergence.StatesAgree()
-        && _localReads.CopiesAgree() && _availability.ReadEverything() && _availability.ReadLockKeys()
+        && _localReads.CopiesAgree() && _availability.ReadEverything() && _availability.ReadOtherKeys()
         && _availability.ReadEverywhere();
 
     /// <summary>A replica that still runs on a copy of its disk must stop, now that its peers can reach it.</summary>

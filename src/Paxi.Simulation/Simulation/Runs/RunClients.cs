@@ -56,6 +56,14 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
             }
         }
 
+        if (run.Plan.CreatesKeys)
+        {
+            var local = Enumerable.Range(0, KeyCreators.Folders).Select(index => AddActor(index, isLocal: true));
+            var creators = new KeyCreators(run, [.. local], random.Fork("new keys"));
+            _clients.Add(creators);
+            creators.Start();
+        }
+
         if (run.HasLocks)
         {
             Locks = new LockWorkload(

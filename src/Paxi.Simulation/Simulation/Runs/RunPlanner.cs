@@ -87,6 +87,7 @@ internal static class RunPlanner
         plan = new PlacementGenerator(random.Fork("placement"), sizes).Extend(plan, protocol, options);
         plan = new PlacementGenerator(random.Fork("homes"), sizes).AddHomes(plan, protocol, options);
         plan = new KeyFeatureGenerator(random.Fork("key features"), options, protocol).Extend(plan, sizes);
+        plan = new NewKeyGenerator(random.Fork("new keys"), options, protocol).Extend(plan, sizes.Length);
         plan = options.Faults.IsSwarm ? WithSweeps(plan, protocol, random.Fork("sweeps")) : plan;
         plan = Sweeps(plan) && random.Fork("retirement").Next(3) == 0 ? WithRetirement(plan) : plan;
         return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;
@@ -95,7 +96,7 @@ internal static class RunPlanner
     /// <summary>Makes some runs erase deleted keys and released locks as soon as there are any.</summary>
     private static FaultPlan WithSweeps(FaultPlan plan, IProtocol protocol, SeededRandom random) =>
         protocol is { Promises.ErasesKeys: true, ChangesMembers: true }
-        && plan.Focus == RunFocus.None && random.Next(4) < (plan.UsesLocks ? 2 : 1)
+        && plan.Focus == RunFocus.None && random.Next(4) < (plan.UsesLocks || plan.CreatesKeys ? 2 : 1)
             ? plan with { Settings = FaultPlanGenerator.With(plan.Settings, ReclaimBytes, "1") }
             : plan;
 
