@@ -69,7 +69,7 @@ public sealed class RangeTests
     }
 
     [Fact]
-    public void Neither_a_burst_nor_a_shared_prefix_takes_a_range()
+    public void Neither_a_burst_nor_a_shared_prefix_nor_keys_without_a_prefix_take_a_range()
     {
         using var cluster = new ThreeRegionCluster();
         cluster.Create(California, "import/", 100);
@@ -77,6 +77,7 @@ public sealed class RangeTests
         {
             cluster.Do(California, Write(NewKey("jobs/")));
             cluster.Do(Ohio, Write(NewKey("jobs/")));
+            cluster.Do(Ohio, Write(NewKey("user")));
         }
 
         Assert.Equal((0, 0), (cluster.Count(California, "ranges"), cluster.Count(Ohio, "ranges")));
@@ -194,6 +195,8 @@ public sealed class RangeTests
         Assert.Equal((0, 0, 1, 0), (Crossings(home, Write(NewKey("ca/"))), Crossings(home, new Get("ca/absent")),
             Crossings(remote, new Get("ca/absent")), Crossings(remote, new Get("absent"))));
 
+        Assert.Equal(0, Crossings(cluster.ClientAt("1.2"), new Get("ca/absent")));
+
         cluster.CrashZone(3);
         Assert.Equal(1, Crossings(remote, new Get("ca/absent")));
         cluster.ThrowIfFailed();
@@ -204,6 +207,21 @@ public sealed class RangeTests
             Assert.Equal(Outcome.Done, client.Execute(command).Outcome);
             return (int)Math.Round((cluster.World.Now - began).TotalMilliseconds / 60);
         }
+    }
+
+    [Fact]
+    public void The_range_of_a_removed_replica_passes_to_its_zone_so_that_absent_keys_stay_readable()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Home);
+        Assert.Equal(Outcome.Done, cluster.ClientAt("1.1").Execute(Write(NewKey("ca/"))).Outcome);
+        var answers = cluster.ChangeMembers(ReplicaId.Parse("2.1"), [], [ReplicaId.Parse("1.1")]);
+        cluster.World.Run(() => answers.Count > 0, TimeSpan.FromSeconds(30));
+        Assert.Null(Assert.Single(answers).Error);
+        cluster.World.Advance(TimeSpan.FromSeconds(2));
+
+        cluster.CrashZone(3);
+        Assert.Equal(Outcome.Done, cluster.ClientAt("2.1").Execute(new Get("ca/absent")).Outcome);
+        cluster.ThrowIfFailed();
     }
 
     [Fact]

@@ -20,7 +20,8 @@ namespace Paxi.Protocols.WPaxos;
 //      promise is durable, it reports every key of the range for which it has a row.
 //   2. Votes. While a key's row has no ballot, the floor is its promise. So the acceptor neither votes for nor confirms
 //      a lower ballot, and it raises a promise that it copies to the floor. Only a decision can give the row a lower
-//      ballot. A key that has a ballot keeps its own promise, so a range takes no key from its owner.
+//      ballot. A key that has a ballot keeps its own promise, so an owner is refused only by an acceptor that has
+//      never heard of its key, and then repeats phase 1.
 //   3. Prepares. An acceptor refuses every Prepare below the floor. A replica chooses each ballot, for a key or a
 //      range, above the floors of its own acceptor.
 //   4. Creation. A replica holds a range when a Q1 quorum with its own acceptor has promised it. It owns a key of the

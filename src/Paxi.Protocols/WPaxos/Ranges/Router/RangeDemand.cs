@@ -103,9 +103,8 @@ internal sealed class RangeDemand(RouterContext router)
             }
         }
 
-        // Under a range, other zones need a phase-1 quorum to read an absent key. A range of all keys is therefore
-        // taken only if such a quorum is no farther than that of a write.
-        if (!hasSeparator && (ruleLength > 0 || voters.Quorums.IsPhase1Quorum(voters.Targets)))
+        // There is no range of all keys, because every absent key would then be read from a phase-1 quorum.
+        if (!hasSeparator && ruleLength > 0)
         {
             yield return new ObjectKey(key.Span[..ruleLength]);
         }

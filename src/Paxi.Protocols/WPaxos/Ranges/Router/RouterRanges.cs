@@ -65,11 +65,23 @@ internal sealed class RouterRanges(RouterContext router)
 
         foreach (var range in Floors.Ranges)
         {
-            if (range.Ballot.Owner == router.Self && !router.Ranges.Holds(range))
+            if (!router.Ranges.Holds(range) && SuccessorOf(range) == router.Self)
             {
                 TryAcquire(range.Prefix);
             }
         }
+    }
+
+    /// <summary>
+    /// The replica that should hold a promised range. A promise never ends, so a range needs a holder even if it gets
+    /// no new keys: without a phase-1 quorum, nobody else can read its absent keys.
+    /// </summary>
+    private ReplicaId? SuccessorOf(RangeBallot range)
+    {
+        var (voters, owner) = (router.VotersOf(range.Prefix), range.Ballot.Owner);
+        return voters.Group.NewVoters.Contains(router.Quorums.IndexOf(owner))
+            ? owner
+            : voters.FallbackOwner(range.Prefix, owner.Zone);
     }
 
     private void TryAcquire(ObjectKey prefix)
@@ -80,17 +92,24 @@ internal sealed class RouterRanges(RouterContext router)
         }
 
         var voters = router.VotersOf(prefix);
-        var range = new RangeBallot(prefix, Floors.Overlapping(prefix).Ballot.Next(router.Self));
-        _nextStartAt = voters.CanPrepare ? router.Now + router.Options.ElectionTimeout : _nextStartAt;
-        if (voters.CanPrepare && !voters.IsGone(router.Self) && range.IsValid && HasRoomFor(range))
+        if (!voters.CanPrepare || voters.IsGone(router.Self))
         {
+            return;
+        }
+
+        var range = new RangeBallot(prefix, Floors.Overlapping(prefix).Ballot.Next(router.Self));
+        if (range.IsValid && HasRoomFor(range))
+        {
+            _nextStartAt = router.Now + router.Options.ElectionTimeout;
             _acquisition = new Acquisition(range, voters);
             Ask(_acquisition);
         }
     }
 
+    /// <summary>The prefixes of homes are exempt, because the settings limit their number.</summary>
     private bool HasRoomFor(RangeBallot range) =>
-        Floors.With(range).Ranges.Length <= Math.Max(MaxRanges, Floors.Ranges.Length);
+        router.Options.Homes.HomeOf(range.Prefix.Span)?.Prefix.Length == range.Prefix.Length
+        || Floors.With(range).Ranges.Length <= Math.Max(MaxRanges, Floors.Ranges.Length);
 
     /// <summary>All members are asked, so that their next ballots in the range are above this one.</summary>
     private void Ask(Acquisition acquisition)

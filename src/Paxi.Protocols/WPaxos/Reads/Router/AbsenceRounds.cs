@@ -124,17 +124,26 @@ internal sealed class AbsenceRounds(
             return;
         }
 
-        // Without a phase-1 quorum, the holder can still answer, as the owner of an existing key can.
-        if (!round.Voters.CanPrepare && request.Hops == 0 && floor.Owner != router.Self
-            && !round.Voters.IsGone(floor.Owner))
+        var (voters, holder) = (round.Voters, floor.Owner);
+        if (request.Hops == 0 && holder != router.Self && !voters.IsGone(holder) && PrefersHolder(voters, holder))
         {
-            forward(floor.Owner, request);
-            return;
+            forward(holder, request);
         }
-
-        owners.Waiting += request.Batch.Count;
-        _readsInRanges.Add(round.Places[index].Object, (round.Places[index], request));
+        else if (voters.HasQuorums)
+        {
+            owners.Waiting += request.Batch.Count;
+            _readsInRanges.Add(round.Places[index].Object, (round.Places[index], request));
+        }
+        else
+        {
+            // The read would wait until the quorum returns, in queue space that other keys need.
+            router.Drop(request);
+        }
     }
+
+    /// <summary>The holder needs only a phase-2 quorum, which may be nearer, or all that is left.</summary>
+    private static bool PrefersHolder(KeyVoters voters, ReplicaId holder) =>
+        !voters.CanPrepare || (voters.IsNear(holder) && !voters.Quorums.IsPhase1Quorum(voters.Targets));
 
     private void SendToOwner(ReadRound round, int index)
     {
