@@ -75,9 +75,11 @@ public sealed class WPaxosWireTests : IDisposable
         foreach (var (plain, withRanges) in pairs)
         {
             Assert.Equal(Body(plain), Body(withRanges)[..Body(plain).Length]);
-            Assert.Equal(Text(withRanges), Text(Read(Frame(withRanges))));
+            Assert.Equal(Text(RangesOf(withRanges)), Text(RangesOf(Read(Frame(withRanges)))));
             Assert.InRange(Body(withRanges).Length, 0, withRanges.SizeHint);
         }
+
+        static object RangesOf(object message) => message is Confirmed one ? one.InRanges : ((Holdings)message).Ranges;
     });
 
     [Fact]

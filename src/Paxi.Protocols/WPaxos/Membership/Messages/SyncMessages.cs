@@ -85,7 +85,7 @@ internal sealed record Holdings(
     IReadOnlyList<Holding> Objects) : IWireMessage, IMembershipMessage
 {
     /// <summary>The acceptor's range promises, in the first chunk. There are none below level 8.</summary>
-    public IReadOnlyList<RangeBallot> Ranges { get; init; } = [];
+    internal IReadOnlyList<RangeBallot> Ranges { get; init; } = [];
 
     public int SizeHint => 64 + Objects.Sum(static holding => holding.Size) + Ranges.Sum(static range => range.Size);
 
@@ -128,7 +128,7 @@ internal sealed record CopyAdvanced(ReplicaId From, long Round) : IWireMessage, 
 internal sealed record Adopt(long Token, IReadOnlyList<Holding> Objects)
     : INoSerializationVerificationNeeded, IMembershipMessage
 {
-    public IReadOnlyList<RangeBallot> Ranges { get; init; } = [];
+    internal IReadOnlyList<RangeBallot> Ranges { get; init; } = [];
 }
 
 /// <summary>Local acceptor → sync: the promises and votes are durable.</summary>

@@ -45,7 +45,7 @@ internal sealed record Confirmed(ReplicaId From, ulong Start, long Round, IReadO
     /// <summary>
     /// The index and the floor of each absent object in a promised range (RangeMessages.cs); none below level 8.
     /// </summary>
-    public IReadOnlyList<(int Index, Ballot Floor)> InRanges { get; init; } = [];
+    internal IReadOnlyList<(int Index, Ballot Floor)> InRanges { get; init; } = [];
 
     public int SizeHint => 32 + WPaxosWire.SizeOf(Refused) + (12 * InRanges.Count);
 }
