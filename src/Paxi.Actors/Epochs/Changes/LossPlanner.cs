@@ -76,6 +76,7 @@ internal sealed class LossPlanner(
         {
             ClosedFor = request.LockTimeToLive,
             KeepsHeldLocks = true,
+            IgnoresReceipts = epoch.Level >= Epoch.LocalReceiptsLevel,
             RevisionFloor = revision == 0 && settings.GetString("store.revisions") == "off"
                 ? 0
                 : Math.Max(revision, ClockFloor.Above(Math.Max(revision, configured), now)),

@@ -40,9 +40,6 @@ internal sealed class LossJournal
     private readonly VoteReplay _replay;
     private readonly List<JournalWrite> _writes = [];
 
-    /// <summary>Whether an object's slot determines its receipts, so that all survivors can rely on them.</summary>
-    private readonly bool _haveAllSameReceipts;
-
     /// <summary>
     /// The next object with votes, by the length of its name, because votes are sorted by that first.
     /// </summary>
@@ -52,7 +49,6 @@ internal sealed class LossJournal
 
     private LossJournal(ReplicaContext context, ZoneLoss loss, ExecutedLogFold durable)
     {
-        _haveAllSameReceipts = context.Epoch.Level < Epoch.LocalReceiptsLevel;
         (_durable, _states) = (durable, VoteReplay.CreateStates(context));
         (_store, _loss, _replay) = (context.Store, loss, new VoteReplay(_states));
     }
@@ -171,7 +167,7 @@ internal sealed class LossJournal
         var receipts = _durable.ReadStates().Where(stored => _loss.Restores(stored.Place.Object))
             .SelectMany(static stored => WPaxosWire.ReadHeader(stored.State).Header.Receipts);
         return SurvivingRecords.Find(
-            votes.Select(static vote => vote.Proposal), StateOf, _haveAllSameReceipts ? receipts : []);
+            votes.Select(static vote => vote.Proposal), StateOf, _loss.IgnoresReceipts ? [] : receipts);
 
         (long Slot, Share? Tie) StateOf(ObjectKey key) => _durable.FindState(key) is var (place, state)
             ? (place.Slot, WPaxosWire.ReadHeader(state).Header.Tie)

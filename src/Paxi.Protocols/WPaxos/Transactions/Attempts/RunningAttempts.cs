@@ -71,11 +71,15 @@ internal sealed class RunningAttempts(
 
     /// <summary>
     /// The time that the next object waits for its turn in the <see cref="Phase1Window"/> does not count, because a
-    /// retry would only wait there again.
+    /// retry would only wait there again. That ends when the attempt has blocked other objects for as long as a client
+    /// waits.
     /// </summary>
     public bool IsOverdue(Transaction attempt)
     {
-        if (attempt.Requested.Count > 0 && owners.Table.Find(attempt.NextObject) is { Deferred.IsZero: false })
+        var blocksTooLong = attempt is ClientTransaction { Reserved.Count: > 0, Requests: [var oldest, ..] }
+            && router.Now - oldest.Since > router.Options.MaxWait;
+        if (!blocksTooLong && attempt.Requested.Count > 0
+            && owners.Table.Find(attempt.NextObject) is { Deferred.IsZero: false })
         {
             ExtendDeadline(attempt);
         }
