@@ -11,7 +11,8 @@ namespace Paxi.Protocols.Tests.WPaxos;
 /// <summary>The set of promised ranges, its stored form, and the filter of existing keys.</summary>
 public sealed class RangeFormatTests
 {
-    private static readonly Gen<ObjectKey> s_names = Gen.Byte[0, 1].Array[0, 4].Select(static bytes => new ObjectKey(bytes));
+    private static readonly Gen<ObjectKey> s_names =
+        Gen.Byte[0, 1].Array[0, 4].Select(static bytes => new ObjectKey(bytes));
 
     /// <summary>The sample must stay readable, so never change it.</summary>
     [Fact]
@@ -30,7 +31,7 @@ public sealed class RangeFormatTests
 
     [Fact]
     public void The_floor_of_a_key_is_the_highest_of_all_promises_for_it() =>
-        Gen.Select(s_names, Gen.UInt[1, 5], static (prefix, counter) => new RangeBallot(prefix, new(counter, new(1, 1))))
+        Gen.Select(s_names, Gen.UInt[1, 5], static (prefix, count) => new RangeBallot(prefix, new(count, new(1, 1))))
             .Array[0, 12].Select(s_names).ForAll(500, static sample =>
             {
                 var (promises, key) = sample;
@@ -58,7 +59,7 @@ public sealed class RangeFormatTests
     {
         var filter = Filter(Keys("ca/queue/", 32_768), tableSize: 1_000_000);
         Assert.Equal(2 * 32_768, filter.Bits.Length);
-        Assert.InRange(Keys("ca/queue/9", 10_000).Select(static key => new ObjectKey($"{key}x")).Count(filter.MayContain), 1, 50);
+        Assert.InRange(Keys("ca/queue/new", 10_000).Count(filter.MayContain), 1, 50);
     }
 
     private static ObjectKey[] Keys(string prefix, int count) =>

@@ -135,7 +135,8 @@ public sealed class RangeTests
         cluster.Do(California, Write(NewKey("ca/")));
         cluster.Do(California, Write("ca/job"));
         cluster.Do(California, new Delete("ca/job"));
-        cluster.Simulated.World.Run(() => cluster.Simulated.Epochs.Newest.Generation.Number > 0, TimeSpan.FromSeconds(20));
+        cluster.Simulated.World.Run(
+            () => cluster.Simulated.Epochs.Newest.Generation.Number > 0, TimeSpan.FromSeconds(20));
         cluster.Advance(0.5);
 
         Assert.Null(cluster.ZoneOf("ca/job"));
