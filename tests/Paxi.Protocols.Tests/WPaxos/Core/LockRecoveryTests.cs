@@ -49,9 +49,9 @@ public sealed class LockRecoveryTests
         cluster.Tell(LossCluster.Driver, new RemoveLostZone(3, TimeSpan.Zero), static _ => { });
         cluster.World.Advance(TimeSpan.FromSeconds(5));
         var decided = cluster.Epochs.Newest.Generation.LastLoss!;
-        Assert.True(decided is { KeepsHeldLocks: true, IgnoresReceipts: true });
+        Assert.True(decided.KeepsHeldLocks);
 
-        var loss = decided with { KeepsHeldLocks = keepsHeldLocks, IgnoresReceipts = false };
+        var loss = decided with { KeepsHeldLocks = keepsHeldLocks };
         var writer = new WireWriter();
         ZoneLoss.Write(loss, writer);
         var reader = new WireReader(writer.WrittenMemory);

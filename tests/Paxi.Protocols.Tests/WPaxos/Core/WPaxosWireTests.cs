@@ -70,7 +70,8 @@ public sealed class WPaxosWireTests : IDisposable
         (IWireMessage, IWireMessage)[] pairs =
         [
             (confirmed, confirmed with { InRanges = [.. places.Select(static (place, at) => (at, place.Ballot))] }),
-            (holdings, holdings with { Ranges = [.. places.Select(static at => new RangeBallot(at.Object, at.Ballot))] }),
+            (holdings,
+                holdings with { Ranges = [.. places.Select(static at => new RangeBallot(at.Object, at.Ballot))] }),
         ];
         foreach (var (plain, withRanges) in pairs)
         {
