@@ -42,12 +42,6 @@ internal sealed record ZoneLoss
     /// </summary>
     internal bool KeepsHeldLocks { get; init; }
 
-    /// <summary>
-    /// Whether the survivors may have different receipts of transactions, as from level 8 on, and so must not use them.
-    /// A replica that applies the removal after the level has risen must agree with the others.
-    /// </summary>
-    internal bool IgnoresReceipts { get; init; }
-
     internal bool RestoresAny => _groups.Any(static group => group.IsRestored);
 
     /// <summary>Whether acknowledged writes of the key may be lost, so that its log cannot simply continue.</summary>
@@ -55,7 +49,7 @@ internal sealed record ZoneLoss
         _groups.LastOrDefault(group => key.Span.StartsWith(group.Prefix.Span)).IsRestored;
 
     public bool Equals(ZoneLoss? other) => other is not null && _groups.SequenceEqual(other._groups)
-        && (KeepsHeldLocks, IgnoresReceipts) == (other.KeepsHeldLocks, other.IgnoresReceipts)
+        && KeepsHeldLocks == other.KeepsHeldLocks
         && (Zone, JointEpoch, ClosedFor, RevisionFloor, FenceFloor)
             == (other.Zone, other.JointEpoch, other.ClosedFor, other.RevisionFloor, other.FenceFloor);
 
@@ -64,13 +58,12 @@ internal sealed record ZoneLoss
     /// <summary>
     /// <code>
     /// loss := 0 | form, zone, joint epoch, count, (prefix, restored){count}, ticks closed, revision floor, fence floor
-    /// form := 1 | 2 | 3    2 keeps held locks, and 3 also ignores receipts
+    /// form := 1 | 2        2 keeps held locks
     /// </code>
     /// </summary>
     internal static void Write(ZoneLoss? loss, WireWriter writer)
     {
-        writer.Byte(
-            loss switch { null => 0, { KeepsHeldLocks: false } => 1, { IgnoresReceipts: false } => 2, _ => 3 });
+        writer.Byte(loss switch { null => 0, { KeepsHeldLocks: false } => 1, _ => 2 });
         if (loss is null)
         {
             return;
@@ -94,7 +87,7 @@ internal sealed record ZoneLoss
     internal static ZoneLoss? Read(ref WireReader reader)
     {
         var form = reader.Byte();
-        if (form is not (1 or 2 or 3))
+        if (form is not (1 or 2))
         {
             return form == 0 ? null
                 : throw new WireFormatException($"a lost zone has the unknown form {form}; upgrade this replica");
@@ -112,8 +105,7 @@ internal sealed record ZoneLoss
             : new ZoneLoss((ushort)zone, jointEpoch, groups)
             {
                 ClosedFor = closedFor,
-                KeepsHeldLocks = form >= 2,
-                IgnoresReceipts = form == 3,
+                KeepsHeldLocks = form == 2,
                 RevisionFloor = reader.VarInt(),
                 FenceFloor = reader.VarInt(),
             };

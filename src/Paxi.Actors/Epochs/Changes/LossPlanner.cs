@@ -17,7 +17,8 @@ namespace Paxi.Actors.Epochs;
 //      decided for them, and their states and votes can only be copied. All other keys undergo an ordinary change.
 //   2. Each survivor writes a complete checkpoint before it enters, because it holds the zone's decisions in memory.
 //   3. Each survivor copies the states and votes of all others, and waits until lost locks have ended. When all have
-//      done that, they hold the same newest state and the same highest votes of each closed key.
+//      done that, they hold the same newest state and the same highest votes of each closed key. From level 8 on,
+//      their receipts of transactions may differ, so they also exchange what those prove (CommitJournal.cs).
 //   4. The final epoch lists the zone's journals, which must never run again. Before its roles start, each replica
 //      rewrites the keys whose writes may be lost. All start from equal input, so they reach equal states.
 //
@@ -76,7 +77,6 @@ internal sealed class LossPlanner(
         {
             ClosedFor = request.LockTimeToLive,
             KeepsHeldLocks = true,
-            IgnoresReceipts = epoch.Level >= Epoch.LocalReceiptsLevel,
             RevisionFloor = revision == 0 && settings.GetString("store.revisions") == "off"
                 ? 0
                 : Math.Max(revision, ClockFloor.Above(Math.Max(revision, configured), now)),

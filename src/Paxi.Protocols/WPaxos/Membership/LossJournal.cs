@@ -11,27 +11,25 @@ namespace Paxi.Protocols.WPaxos;
 /// affected object gets a checkpoint that includes its votes up to the first gap, and loses all votes. Each other
 /// object gets one if it has slots in the executed log, which the last batch deletes.
 /// <para>
-/// The first batch determines the <see cref="SurvivingRecords"/> before any vote is deleted, and stores them for the
-/// later batches. It reads only the affected objects, because the others may differ between replicas. A two-phase
-/// commit has its commit record in its first object. Objects are rewritten in ascending order, so that record is found
-/// before the prepare records (holds) in the other objects.
+/// The first batch determines the <see cref="SurvivingRecords"/> before any vote is deleted, and adds them to the
+/// <see cref="CommitJournal"/> for the later batches. It reads only the affected objects, because the others may differ
+/// between replicas. A two-phase commit has its commit record in its first object. Objects are rewritten in ascending
+/// order, so that record is found before the prepare records (holds) in the other objects.
 /// </para>
 /// <code>
-/// table 8   0                             format (1), joint epoch, 0 | 1 next object   the progress
-///           1, start u64, number varint   (empty)                                      a committed transaction
+/// table 8   0   format (1), joint epoch, 0 | 1 next object   the progress
 /// </code>
 /// </summary>
 internal sealed class LossJournal
 {
-    public const byte Table = 8;
+    public const byte Table = CommitJournal.Table;
 
     private const byte Format = 1;
     private const int MaxObjects = 1024;
     private const int MaxBytes = 4 << 20;
 
     private static readonly byte[] s_progressKey = [0];
-    private static readonly byte[] s_commitsStart = [1];
-    private static readonly byte[] s_commitsEnd = [2];
+    private static readonly byte[] s_progressEnd = [1];
 
     private readonly IJournalStore _store;
     private readonly ZoneLoss _loss;
@@ -83,7 +81,7 @@ internal sealed class LossJournal
     /// <summary>The first object that is not rewritten yet; null if all are.</summary>
     private static ObjectKey? ReadNext(IJournalStore store, ZoneLoss loss)
     {
-        foreach (var (_, value) in store.ReadRange(Table, s_progressKey, s_commitsStart, waits: true))
+        foreach (var (_, value) in store.ReadRange(Table, s_progressKey, s_progressEnd, waits: true))
         {
             var reader = new WireReader(value);
             if (reader.Byte() is not Format and var format)
@@ -114,15 +112,6 @@ internal sealed class LossJournal
         return JournalWrite.Put(Table, s_progressKey, writer.WrittenMemory);
     }
 
-    private static byte[] KeyOf(TransactionId id)
-    {
-        var writer = new WireWriter();
-        writer.Raw(s_commitsStart);
-        writer.UInt64(id.Start);
-        writer.VarInt(id.Number);
-        return writer.ToArray();
-    }
-
     private List<JournalWrite> RewriteFrom(ObjectKey first)
     {
         if (first == default)
@@ -135,8 +124,7 @@ internal sealed class LossJournal
         {
             if (count++ == MaxObjects || _bytes >= MaxBytes)
             {
-                var commits = _replay.Committed.Select(static id => JournalWrite.Put(Table, KeyOf(id), default));
-                return [.. _writes, .. commits, Progress(_loss, key)];
+                return [.. _writes, .. _replay.Committed.Select(CommitJournal.Put), Progress(_loss, key)];
             }
 
             if (_loss.Restores(key))
@@ -154,11 +142,7 @@ internal sealed class LossJournal
             }
         }
 
-        return
-        [
-            .. _writes, .. ExecutedLogFold.Cut, JournalWrite.DeleteRange(Table, s_commitsStart, s_commitsEnd),
-            Progress(_loss, next: null),
-        ];
+        return [.. _writes, .. ExecutedLogFold.Cut, CommitJournal.DeleteAll, Progress(_loss, next: null)];
     }
 
     private HashSet<TransactionId> FindSurvivingRecords()
@@ -166,8 +150,11 @@ internal sealed class LossJournal
         var votes = WPaxosJournal.ReadVotes(_store).Where(vote => _loss.Restores(vote.Place.Object));
         var receipts = _durable.ReadStates().Where(stored => _loss.Restores(stored.Place.Object))
             .SelectMany(static stored => WPaxosWire.ReadHeader(stored.State).Header.Receipts);
+
+        // If the survivors have exchanged IDs, their receipts may differ, and IsCommitted finds what those prove.
+        var haveSameReceipts = !CommitJournal.IsCollected(_store, _loss);
         return SurvivingRecords.Find(
-            votes.Select(static vote => vote.Proposal), StateOf, _loss.IgnoresReceipts ? [] : receipts);
+            votes.Select(static vote => vote.Proposal), StateOf, haveSameReceipts ? receipts : []);
 
         (long Slot, Share? Tie) StateOf(ObjectKey key) => _durable.FindState(key) is var (place, state)
             ? (place.Slot, WPaxosWire.ReadHeader(state).Header.Tie)
@@ -256,6 +243,5 @@ internal sealed class LossJournal
         return next == key;
     }
 
-    private bool IsCommitted(TransactionId id) => _replay.Committed.Contains(id)
-        || _store.ReadRange(Table, KeyOf(id), (byte[])[.. KeyOf(id), 0], waits: true).Any();
+    private bool IsCommitted(TransactionId id) => _replay.Committed.Contains(id) || CommitJournal.Contains(_store, id);
 }

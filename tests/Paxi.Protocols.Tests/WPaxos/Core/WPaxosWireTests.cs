@@ -93,6 +93,14 @@ public sealed class WPaxosWireTests : IDisposable
     });
 
     [Fact]
+    public void A_chunk_of_commits_keeps_its_IDs() => s_ids.Array[2, 50].ForAll(100, ids =>
+    {
+        var sent = new CommitsKnown(s_from, ids[0], ids[..^1], ids.Length % 2 == 0 ? ids[^1] : null);
+        Assert.Equal(Text(sent), Text(Read(Frame(sent))));
+        Assert.InRange(Body(sent).Length, 0, sent.SizeHint);
+    });
+
+    [Fact]
     public void A_proposal_keeps_its_stamp() =>
         Gen.Select(Gen.ULong, Gen.Long[0, long.MaxValue], KeyValuePair.Create).Array[0, 20].ForAll(50, retired =>
         {
@@ -282,6 +290,9 @@ public sealed class WPaxosWireTests : IDisposable
             new BulkStateRequest(s_from, 3, places),
             new BulkStates(s_from, 3, 2, [new ObjectState(s_from, places[0], new byte[] { 4, 5 })]),
             new CopyAdvanced(s_from, 7),
+            new CommitsRequest(s_from, new(ulong.MaxValue, 17)),
+            new CommitsKnown(s_from, default, [new(1, 2), new(3, long.MaxValue)], new(ulong.MaxValue, 17)),
+            new CommitsKnown(s_from, new(ulong.MaxValue, 17), [], Next: null),
             new PeerHeartbeat(s_from, 8, ulong.MaxValue),
             new NoQuorum(s_from, HearsYou: true),
             new PartialHeartbeat(new PeerHeartbeat(s_from, 3, ulong.MaxValue), new(5)),

@@ -2,8 +2,10 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
 using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Xunit;
@@ -44,12 +46,15 @@ public sealed class AcceptLossPartTests : IDisposable
     [Theory]
     [InlineData(Found.Vote, Found.Vote, Found.Vote, "new new new")]
     [InlineData(Found.Vote, Found.OvertakenVote, Found.Vote, "new new new")]
+    [InlineData(Found.Receipt, Found.Vote, Found.Vote, "new new new")]
     [InlineData(Found.Receipt, Found.Vote, Found.Vote, "new new new", 7)]
+    [InlineData(Found.Vote, Found.Vote, Found.Receipt, "new new new")]
     [InlineData(Found.Vote, Found.Vote, Found.Receipt, "new new new", 7)]
     [InlineData(Found.Vote, Found.Vote, Found.Nothing, "old old old")]
     [InlineData(Found.Nothing, Found.Vote, Found.Vote, "old old old")]
     [InlineData(Found.Vote, Found.Vote, Found.VoteAfterGap, "old old old")]
     [InlineData(Found.Vote, Found.OvertakenVote, Found.Nothing, "old old old")]
+    [InlineData(Found.Nothing, Found.Vote, Found.Receipt, "old new new")]
     [InlineData(Found.Nothing, Found.Vote, Found.Receipt, "old new new", 7)]
     [InlineData(Found.Vote, Found.Nothing, Found.DecidedVote, "new old new")]
     public void A_part_takes_effect_only_if_its_record_is_decided_or_complete(
@@ -63,7 +68,9 @@ public sealed class AcceptLossPartTests : IDisposable
 
     [Theory]
     [InlineData(Found.Vote, Found.Vote, "new new new")]
+    [InlineData(Found.Receipt, Found.Vote, "new new new")]
     [InlineData(Found.Receipt, Found.Vote, "new new new", 7)]
+    [InlineData(Found.Vote, Found.Receipt, "new new new")]
     [InlineData(Found.Vote, Found.Receipt, "new new new", 7)]
     [InlineData(Found.Nothing, Found.Vote, "old old old")]
     [Trait("Category", "swarm")]
@@ -81,16 +88,77 @@ public sealed class AcceptLossPartTests : IDisposable
         Assert.Null(Zones.Remove());
 
         AssertSettled(expected);
-        Assert.Equal(2, batches.Count(static batch => batch.Table == LossJournal.Table));
+
+        // At level 8, the joint epoch has a batch of its own.
+        Assert.Equal(level == 8 ? 3 : 2, batches.Count(static batch => batch.Table == LossJournal.Table));
     }
 
-    /// <summary>Another survivor may have the same slot without the receipt, and must reach the same result.</summary>
-    [Fact]
-    public void A_receipt_that_can_be_forgotten_decides_no_other_part()
+    [Theory]
+    [InlineData("follow/a", "follow/b", 7)]
+    [InlineData("follow/a", "follow/b", 8)]
+    [InlineData("follow/b", "follow/a", 8)]
+    public void A_transaction_of_a_surviving_zone_stays_atomic_after_a_power_failure(
+        string sent, string hidden, int level)
+    {
+        _level = level;
+        var owner = Zones.Cluster.Node(LossCluster.Driver);
+        var hidesParts = false;
+        Zones.Plant = (_, context) => context.Self != owner.Id ? context : context.Sending(AnnounceOnePart);
+        owner.Restart();
+        Zones.Advance(3);
+        Zones.Do(1, WriteBoth("old"));
+        Zones.Advance(5);
+        Zones.Lose();
+
+        // Zone 2 executes one part. The owner loses the end of its executed log, and so has only the votes.
+        var before = DurableSlots(1, sent, hidden);
+        var logEnd = JournalLogs.ReadExecuted(owner.Store).Select(static at => at.Number + 1).LastOrDefault();
+        hidesParts = true;
+        Zones.Do(1, WriteBoth("new"));
+        Zones.Advance(0.2);
+        owner.Crash();
+        owner.Disk.Store(JournalLogs.Cut(JournalLogs.ExecutedLogTable, logEnd, long.MaxValue));
+        hidesParts = false;
+        Zones.Advance(5);
+        Assert.Equal([before[0] + 1, before[1]], DurableSlots(2, sent, hidden));
+        owner.Start();
+        Zones.Advance(3);
+        Assert.Equal([before[1]], DurableSlots(1, hidden));
+
+        Assert.Null(Zones.Remove());
+        AssertNoReceiptRemains();
+        Assert.Equal(("new", "new"), (Zones.Read(2, "follow/a")!.Text, Zones.Read(2, "follow/b")!.Text));
+
+        static Transact WriteBoth(string value) =>
+            new([new Set("follow/a", LossCluster.Bytes(value)), new Set("follow/b", LossCluster.Bytes(value))]);
+
+        IWireMessage? AnnounceOnePart(ReplicaId? to, IWireMessage message) => message switch
+        {
+            Decided decided when hidesParts => decided with
+            {
+                Proposals = [.. decided.Proposals.Where(one => one.Place.Object == new ObjectKey(sent))],
+            },
+            ObjectState when hidesParts => null,
+            _ => message,
+        };
+    }
+
+    /// <summary>A survivor lacks the receipt if it fetched the state from a replica that had forgotten it.</summary>
+    /// <param name="others">The number of further receipts, which precede the transaction's in the exchange.</param>
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(2, 0)]
+    [InlineData(1, 3000)]
+    public void Survivors_with_different_receipts_reach_the_same_result(int forgetfulZone, int others)
     {
         LoseDuringTransaction(Found.Receipt, Found.Vote, Found.Vote);
+        Zones.RestartWith(Zones.Zone(forgetfulZone)[0], CheckpointsWithoutReceipts);
+        var receipts = Enumerable.Range(1, others)
+            .Select(static n => new Receipt(new(0, n), n, [PlaceOf("east/y", n)]));
+        Store(WPaxosJournal.State(PlaceOf("east/x", others + 1), EmptyStates(), new(Tie: null, [.. receipts])));
+
         Assert.Null(Zones.Remove());
-        AssertSettled("new old old");
+        AssertSettled("new new new");
     }
 
     // Only a record from before a change of the rules has both restored and other keys, so these tests store it.
@@ -169,9 +237,34 @@ public sealed class AcceptLossPartTests : IDisposable
         };
     }
 
+    private static JournalWrite[] CheckpointsWithoutReceipts(ReplicaContext context)
+    {
+        var states = new ExecutedLogFold(context, first: default).ReadStates().ToList();
+        Assert.Contains(states, static stored => WPaxosWire.ReadHeader(stored.State).Header.Receipts.Count > 0);
+        return [.. states.Select(WithoutHeader), .. ExecutedLogFold.Cut];
+
+        static JournalWrite WithoutHeader((Place Place, ReadOnlyMemory<byte> State) stored)
+        {
+            var writer = new WireWriter();
+            writer.UInt64((ulong)stored.Place.Slot);
+            writer.Ballot(stored.Place.Ballot);
+            writer.Byte(0);
+            writer.Raw(WPaxosWire.ReadHeader(stored.State).State.Span);
+            return JournalWrite.Put(WPaxosJournal.StateTable, stored.Place.Object.Bytes, writer.WrittenMemory);
+        }
+    }
+
     private JournalWrite StateWithReceipt(Place place, Place other) => WPaxosJournal.State(
-        place, new ReplicatedObjects(new KeyValueStore(), WPaxosOptions.Create(Zones.Cluster.Settings).Sessions),
-        new StateHeader(Tie: null, [new Receipt(new(1, 1), place.Slot, [other])]));
+        place, EmptyStates(), new StateHeader(Tie: null, [new Receipt(new(1, 1), place.Slot, [other])]));
+
+    private ReplicatedObjects EmptyStates() =>
+        new(new KeyValueStore(), WPaxosOptions.Create(Zones.Cluster.Settings).Sessions);
+
+    private long[] DurableSlots(int zone, params string[] keys)
+    {
+        var places = WPaxosJournal.ReadDurableSlots(Zones.Cluster.Node(Zones.Zone(zone)[0]).Store).ToList();
+        return Array.ConvertAll(keys, key => places.Where(at => at.Object == new ObjectKey(key)).Max(at => at.Slot));
+    }
 
     /// <param name="found">One for each key.</param>
     private void LoseDuringTransaction(params Found[] found)

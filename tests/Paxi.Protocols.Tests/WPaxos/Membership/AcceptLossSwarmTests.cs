@@ -46,7 +46,7 @@ public sealed class AcceptLossSwarmTests : IDisposable
         {
             Seed = (ulong)seed,
             Network = new NetworkOptions { Loss = 0.01 },
-            SupportedLevel = Levels.OneRound,
+            SupportedLevel = seed % 4 == 1 ? Levels.OneRound : Epoch.LocalReceiptsLevel,
         };
         var zones = _zones = new LossCluster(
             settings, nodes: seed % 2 == 0 ? 3 : 1, options, writesTwoPhaseCommits: seed % 5 == 0);

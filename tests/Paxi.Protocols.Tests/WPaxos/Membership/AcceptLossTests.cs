@@ -276,7 +276,8 @@ public sealed class AcceptLossTests
         zones.LoseAndRemove();
         zones.AssertSound();
 
-        Assert.Equal(between > 0 ? 2 : 1, seen.Count(static batch => batch.Table == LossJournal.Table));
+        // The joint epoch has a batch of its own.
+        Assert.Equal(between > 0 ? 3 : 2, seen.Count(static batch => batch.Table == LossJournal.Table));
         Assert.Contains((LossJournal.Table, "010200"), seen);
         Assert.Equal((primary, held), (zones.Read(1, "east/a")!.Text, zones.Read(2, "east/z")!.Text));
         zones.Do(1, Both("later"));

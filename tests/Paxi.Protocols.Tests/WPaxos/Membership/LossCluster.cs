@@ -38,6 +38,7 @@ internal sealed class LossCluster : IDisposable
 
     private readonly Dictionary<int, SimulatedClient> _clients = [];
     private readonly CheckSuite _restored;
+    private Func<ReplicaContext, JournalWrite[]>? _writesAtNextStart;
 
     public LossCluster(
         string settings = Rules, int nodes = 1, ClusterOptions? options = null, bool writesTwoPhaseCommits = false)
@@ -136,6 +137,15 @@ internal sealed class LossCluster : IDisposable
     }
 
     public void Lose() => Array.ForEach(Zone(3), id => Cluster.Node(id).Crash());
+
+    /// <summary>Restarts the replica, which commits these writes before its roles start.</summary>
+    public void RestartWith(ReplicaId replica, Func<ReplicaContext, JournalWrite[]> writes)
+    {
+        _writesAtNextStart = writes;
+        Cluster.Node(replica).Restart();
+        Until(() => _writesAtNextStart is null);
+        Advance(1);
+    }
 
     /// <summary>The replica crashes once after each batch with which it prepares its journal was submitted.</summary>
     /// <returns>Gets the last write of each batch.</returns>
@@ -292,7 +302,14 @@ internal sealed class LossCluster : IDisposable
         public void Validate(ReplicaContext context) => Real.Validate(context);
 
         public IReadOnlyList<JournalWrite> PrepareJournal(
-            IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
-            Real.PrepareJournal(store, epoch, context) is [_, ..] writes ? owner.Prepares(context().Self, writes) : [];
+            IJournalStore store, Epoch epoch, Func<ReplicaContext> context)
+        {
+            if (Real.PrepareJournal(store, epoch, context) is [_, ..] writes)
+            {
+                return owner.Prepares(context().Self, writes);
+            }
+
+            return Interlocked.Exchange(ref owner._writesAtNextStart, null)?.Invoke(context()) ?? [];
+        }
     }
 }

@@ -54,24 +54,6 @@ public sealed class StoredFormatTests
         Assert.Equal(5, epoch.ToJoint(epoch.Voters).ToFinal().ToJoint(epoch.Voters).ToAborted().Level);
     }
 
-    [Theory]
-    [InlineData("02", false)]
-    [InlineData("03", true)]
-    public void The_form_of_a_loss_and_not_the_current_level_says_whether_receipts_count(string form, bool ignores)
-    {
-        var bytes = Bytes(
-            "09 00 03 08 0700000000000000 00 00 "    // epoch 9 in format 3, at level 8, without placements
-            + "02 05 10 20 00 "                      // the generation, without a pending loss
-            + $"{form} 03 07 02 0000 0176 01 00 10 20 " // zone 3 was lost, and the prefix "v" was restored
-            + "00 02 01000100 02000200 00");         // no lost journals, and the voters
-
-        var epoch = Decode(bytes);
-
-        Assert.Equal((true, ignores),
-            (epoch.Generation.LastLoss!.KeepsHeldLocks, epoch.Generation.LastLoss.IgnoresReceipts));
-        Assert.Equal(bytes, EpochJournal.Decided(epoch).Value.ToArray());
-    }
-
     [Fact]
     public void An_epoch_with_automatic_rules_is_read_and_written_unchanged()
     {
@@ -271,6 +253,23 @@ public sealed class StoredFormatTests
         Assert.Equal(11, SweepJournal.ReadSessions(store, Epoch)!.HighestOf(4));
         Assert.Empty(SweepJournal.Prepare(store, Epoch));
         Assert.Empty(LossJournal.Prepare(store, Epoch, static () => null!));
+    }
+
+    [Theory]
+    [InlineData("01 07", true)]
+    [InlineData("01 05", false)]
+    public void The_commits_of_a_lost_zone_in_format_1_are_read(string collected, bool isOfLastLoss)
+    {
+        using var store = new MemoryJournalStore();
+        JournalWrite[] records =
+        [
+            JournalWrite.Put(8, Bytes("01 0400000000000000 0b"), default),
+            JournalWrite.Put(8, Bytes("02"), Bytes(collected)),
+        ];
+        store.Commit(records, static fault => Assert.Null(fault));
+
+        Assert.Equal([new TransactionId(4, 11)], CommitJournal.Read(store, first: default));
+        Assert.Equal(isOfLastLoss, CommitJournal.IsCollected(store, Epoch.Generation.LastLoss!));
     }
 
     [Fact]

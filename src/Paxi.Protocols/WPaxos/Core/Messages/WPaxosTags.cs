@@ -58,4 +58,6 @@ internal static class WPaxosTags
     public const byte PrepareRange = 124;
     public const byte RangePromise = 125;
     public const byte HigherRange = 126;
+    public const byte CommitsRequest = 127;
+    public const byte CommitsKnown = 128;
 }

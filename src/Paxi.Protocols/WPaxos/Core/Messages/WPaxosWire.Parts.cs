@@ -157,13 +157,13 @@ internal static partial class WPaxosWire
         };
     }
 
-    private static void WriteId(TransactionId id, WireWriter writer)
+    public static void WriteId(TransactionId id, WireWriter writer)
     {
         writer.UInt64(id.Start);
         writer.VarInt(id.Number);
     }
 
-    private static TransactionId ReadId(ref WireReader reader) => new(reader.UInt64(), reader.VarInt());
+    public static TransactionId ReadId(ref WireReader reader) => new(reader.UInt64(), reader.VarInt());
 
     public static void WriteObject(ObjectKey key, WireWriter writer) => writer.Bytes(key.Span);
 

@@ -122,6 +122,21 @@ internal sealed record Holdings(
 /// <param name="Round">As in <see cref="HoldingsRequest"/>.</param>
 internal sealed record CopyAdvanced(ReplicaId From, long Round) : IWireMessage, IMembershipMessage;
 
+/// <summary>
+/// Sync → sync of another survivor of a lost zone, from level 8 on: asks for a chunk of its
+/// <see cref="CommitJournal"/>. The default ID asks for the first chunk.
+/// </summary>
+internal sealed record CommitsRequest(ReplicaId From, TransactionId First) : IWireMessage, IMembershipMessage;
+
+/// <summary>The answer to the <see cref="CommitsRequest"/> that has the same <paramref name="First"/>.</summary>
+/// <param name="Next">The first ID of the next chunk; null if this is the last chunk.</param>
+internal sealed record CommitsKnown(
+    ReplicaId From, TransactionId First, IReadOnlyList<TransactionId> Ids, TransactionId? Next)
+    : IWireMessage, IMembershipMessage
+{
+    public int SizeHint => 64 + (18 * Ids.Count);
+}
+
 // Between the roles.
 
 /// <summary>Sync → local acceptor: store these promises and votes, and answer with <see cref="Adopted"/>.</summary>

@@ -19,7 +19,26 @@ internal static class SyncWire
         registry.Register<CopyAdvanced>(WPaxosTags.CopyAdvanced, WPaxosRoles.Sync,
             static (message, writer) => writer.VarInt(message.Round),
             static (ref reader, from) => new(from, reader.VarInt()));
+        registry.Register<CommitsRequest>(WPaxosTags.CommitsRequest, WPaxosRoles.Sync,
+            static (message, writer) => WriteId(message.First, writer),
+            static (ref reader, from) => new(from, ReadId(ref reader)));
+        registry.Register(WPaxosTags.CommitsKnown, WPaxosRoles.Sync, WriteCommits, ReadCommits);
     }
+
+    private static void WriteCommits(CommitsKnown message, WireWriter writer)
+    {
+        WriteId(message.First, writer);
+        WriteList(message.Ids, writer, WriteId);
+        writer.Bool(message.Next is not null);
+        if (message.Next is { } next)
+        {
+            WriteId(next, writer);
+        }
+    }
+
+    private static CommitsKnown ReadCommits(ref WireReader reader, ReplicaId from) => new(
+        from, ReadId(ref reader), ReadList(ref reader, sizeof(ulong) + 1, ReadId),
+        reader.Bool() ? ReadId(ref reader) : null);
 
     private static void WriteHoldings(Holdings message, WireWriter writer)
     {

@@ -28,6 +28,7 @@ internal sealed class SyncActor : RoleActor
     private readonly WPaxosOptions _options;
     private readonly ImmutableArray<KeyGroup> _groups;
     private readonly SyncSession?[] _sessions;
+    private readonly CommitExchange _commits;
     private readonly long _incarnation;
 
     /// <summary>While a lost zone is removed, the voters that must all be read. Otherwise null.</summary>
@@ -50,6 +51,7 @@ internal sealed class SyncActor : RoleActor
         (_context, _options, _groups) = (context, options, context.KeyQuorums.Groups);
         _incarnation = context.Random(WPaxosRoles.Sync).NextInt64(1L << 48);
         _sessions = new SyncSession?[context.Members.Length];
+        _commits = new CommitExchange(context);
         _survivors = context.Epoch.Generation.PendingLoss is null ? null
             : context.Epoch.Voters.Aggregate(VoteSet.Empty, (set, voter) => set.With(context.Quorums.IndexOf(voter)));
     }
@@ -73,6 +75,11 @@ internal sealed class SyncActor : RoleActor
             case RolesStarted or ErasedSessionsKnown:
                 OnStarted();
                 break;
+            case Persisted { Token: CommitsKnown chunk }:
+                _commits.OnDurable(chunk);
+                _unreportedBytes += chunk.SizeHint;
+                EndIfEnough();
+                break;
             case Persisted:
                 ReportOlderObjectsKnown();
                 WaitForLostLocks();
@@ -82,6 +89,7 @@ internal sealed class SyncActor : RoleActor
                 break;
             case Tick:
                 Array.ForEach(_sessions, static session => session?.Repeat());
+                _commits.Repeat();
                 StartReading(static group => group.OldVoters);
                 ReportProgress();
                 break;
@@ -93,6 +101,12 @@ internal sealed class SyncActor : RoleActor
                 break;
             case Holdings holdings:
                 OnHoldings(holdings);
+                break;
+            case CommitsRequest request:
+                _commits.Answer(request);
+                break;
+            case CommitsKnown chunk:
+                _commits.Take(chunk);
                 break;
             case Adopted adopted when FindSession(adopted.Token) is { } session:
                 session.Take(adopted);
@@ -148,13 +162,14 @@ internal sealed class SyncActor : RoleActor
         _copiedVoters = self < 0 ? VoteSet.Empty : _copiedVoters.With(self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval);
         _startedAt = Now;
+        _commits.Begin();
         StartReading(group => ChooseSources(group, self));
         EndIfEnough();
     }
 
     /// <summary>Whether enough voters were read: (a) and (b) in SyncMessages.cs, or step 3 in LossPlanner.cs.</summary>
     private bool IsCopied(KeyGroup group) => _survivors is { } all
-        ? all.Except(_copiedVoters).IsEmpty
+        ? all.Except(_copiedVoters).IsEmpty && _commits.IsDone
         : group.Old.IsPhase1Quorum(_copiedVoters) && group.Old.BlocksPhase1(_copiedVoters);
 
     /// <summary>A small set of members that suffices. Each requester starts at a different member.</summary>

@@ -14,7 +14,7 @@ namespace Paxi.Protocols.WPaxos;
 /// table 3   object                         slot u64, ballot u64, state   the learner's checkpoint: the object and its
 ///                                                                        sessions after that slot, and its ballot
 /// table 4   (empty)                        epoch u64                     the last epoch in which the sync completed
-/// tables 5, 6, 7 and 9 are described in SweepRecords.cs, table 8 in LossJournal.cs, table 13 in
+/// tables 5, 6, 7 and 9 are described in SweepRecords.cs, table 8 in CommitJournal.cs, table 13 in
 /// CountdownJournal.cs, table 14 in RangeJournal.cs, and the rest in JournalLogs.cs
 /// </code>
 /// The keys of table 2 use big-endian numbers, so that the votes of one object's log are adjacent and sorted by slot. A

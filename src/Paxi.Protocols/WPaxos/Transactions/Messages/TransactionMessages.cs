@@ -76,7 +76,7 @@ namespace Paxi.Protocols.WPaxos;
 //   (SweepMessages.cs). So an erased log is like a slot without a receipt, and has no part in doubt itself.
 // - Without a quorum, as after the loss of a zone, votes are executed as if decided. A part is then executed only if
 //   its record is known to be decided, or all parts are found (SurvivingRecords.cs). All survivors of a zone must reach
-//   the same result, so they ignore receipts if some of them may have forgotten one.
+//   the same result, so they exchange the receipts that some of them may lack (CommitJournal.cs).
 //
 // spec/transactions.qnt specifies these rules.
 //
