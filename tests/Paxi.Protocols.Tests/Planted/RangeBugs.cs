@@ -21,8 +21,19 @@ internal static class RangeBugs
 
     public static Plants PromiseIsNotDurable => Acceptor(Seams.Hands(WithoutFloors));
 
+    public static Plants OverlapIsIgnored =>
+        Acceptor(static (right, context) => Props.Create(() => new LowRangePromiser(right, context)));
+
     public static Plants VoteIgnoresFloor => Acceptor(Receives(static (_, message) => message is Accepts accepts
         ? [.. accepts.Proposals.Select(static proposal => BypassFloor(proposal.Place)), message]
+        : [message]));
+
+    /// <summary>A refusal for a floor names a ballot of the replica that has asked.</summary>
+    public static Plants ConfirmationIgnoresFloor => Sends<Confirmed>(static (to, sent) =>
+        sent with { Refused = [.. sent.Refused.Where(refused => refused.Promised.Owner != to)] });
+
+    public static Plants CopiedPromiseIgnoresFloor => Acceptor(Receives(static (_, message) => message is Adopt adopt
+        ? [.. adopt.Objects.Select(static copy => BypassFloor(new(copy.Object, copy.Ballot, Slot: 1))), message]
         : [message]));
 
     public static Plants PrepareIgnoresFloor =>
@@ -110,6 +121,41 @@ internal static class RangeBugs
         : Interposer(right, context)
     {
         protected override void OnReceive(object message) => Array.ForEach(change(Replica, message), Pass);
+    }
+
+    /// <summary>
+    /// Promises a range that the acceptor refuses for an overlapping one. The acceptor is asked again with a ballot
+    /// that it allows, so the report is correct and no floor is lowered.
+    /// </summary>
+    private sealed class LowRangePromiser(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
+    {
+        private readonly Dictionary<ReplicaId, RangeBallot> _asked = [];
+
+        protected override void OnReceive(object message)
+        {
+            if (message is PrepareRange prepare)
+            {
+                _asked[prepare.From] = prepare.Range;
+            }
+
+            Pass(message);
+        }
+
+        protected override ReplicaContext Change(ReplicaContext context) => context.Sending((to, message) =>
+        {
+            if (to is not { } asker || !_asked.TryGetValue(asker, out var range))
+            {
+                return message;
+            }
+
+            if (message is HigherRange higher)
+            {
+                Role.Tell(new PrepareRange(asker, range with { Ballot = higher.Range.Ballot.Next(asker) }));
+                return null;
+            }
+
+            return message is RangePromise promise ? promise with { Range = range } : message;
+        });
     }
 
     /// <summary>Promises where the acceptor refuses for a floor. The key must have no votes there.</summary>

@@ -73,6 +73,14 @@ internal sealed class RangeCluster : IDisposable
         Advance(500);
     }
 
+    public void ChangeMembers(ReplicaId via, ReplicaId[] added, ReplicaId[] removed)
+    {
+        var answers = Simulated.ChangeMembers(via, [.. added], [.. removed]);
+        Simulated.World.Run(() => answers.Count > 0);
+        Assert.Null(answers[0].Error);
+        Advance(500);
+    }
+
     /// <summary>Lets a sweep erase a key outside the range.</summary>
     public void Sweep(ReplicaId via)
     {

@@ -46,6 +46,40 @@ public sealed class RangeCounterexampleTests
         WriteAtBoth(cluster);
     });
 
+    /// <summary>
+    /// Only the holder has voted for its write. Then the only voter of zone 1 that has promised its range is removed.
+    /// The rival reacquires its own range in a lower ballot, and zone 1 decides another write. The next phase 1 of the
+    /// holder prefers its own vote.
+    /// </summary>
+    [Fact]
+    public void An_acceptor_refuses_a_range_below_an_overlapping_one() =>
+        Refute(OverlapIsIgnored, Agreement, s_grid with { Nodes = 3 }, static cluster =>
+        {
+            var removed = new ReplicaId(1, 3);
+            cluster.Drops = static (_, _, _) => false;
+            cluster.TakeRange(s_rival);
+            cluster.Drops = (_, to, message) => message is IRangeMessage && to.Zone == 1 && to != removed;
+            cluster.TakeRange(s_holder);
+            cluster.Advance(500);
+
+            cluster.Drops = static (from, to, message) => from != to && message switch
+            {
+                HigherRange => true,
+                Holdings => from == s_holder || to.Zone == 1,
+                Accepts => from == s_holder || from.Zone != to.Zone,
+                _ => from == s_holder && (message is Prepare or Promise or IRangeMessage || IsDecision(message)),
+            };
+            cluster.Attempt(s_holder, LostWrite);
+            cluster.ChangeMembers(s_rival, [], [removed]);
+
+            var afterChange = cluster.Drops;
+            cluster.Drops = (from, to, message) =>
+                afterChange(from, to, message) || Without(s_holder, from, to, message);
+            cluster.Write(s_rival, "first");
+            cluster.Drops = static (from, to, message) => Without(s_rival, from, to, message);
+            cluster.Write(s_holder, "second");
+        });
+
     [Fact]
     public void An_acceptor_does_not_vote_below_the_floor() => Refute(VoteIgnoresFloor, Agreement, static cluster =>
     {
@@ -53,6 +87,41 @@ public sealed class RangeCounterexampleTests
         cluster.TakeRange(s_holder);
         WriteAtBoth(cluster);
     });
+
+    /// <summary>The rival owns the key since a write that no acceptor has received, so it reads as the owner.</summary>
+    [Fact]
+    public void An_acceptor_does_not_confirm_below_the_floor() => RefuteRead(ConfirmationIgnoresFloor, static cluster =>
+    {
+        cluster.TakeRange(s_rival);
+        cluster.TakeRange(s_holder);
+        cluster.Drops = static (from, to, message) =>
+            InGrid(from, to, message) || (from == s_rival && message is Accepts);
+        cluster.Attempt(s_rival, new CompareAndSet(RangeCluster.Key, "unexpected"u8.ToArray(), LostWrite.Value));
+    });
+
+    /// <summary>
+    /// The third replica finishes its sync only after the change, when it has promised the holder's range. It then
+    /// copies the lower promise of a write that only the rival has voted for.
+    /// </summary>
+    [Fact]
+    public void A_copied_promise_is_raised_to_the_floor() =>
+        Refute(CopiedPromiseIgnoresFloor, Agreement, s_three with { Zones = 4, SpareZones = 0 }, static cluster =>
+        {
+            cluster.Drops = static (_, to, message) => to == s_third && message is Holdings;
+            cluster.ChangeMembers(s_rival, [], [new ReplicaId(4, 1)]);
+            cluster.Drops = static (from, to, message) => Apart(from, to, message) || message is Holdings;
+            cluster.TakeRange(s_rival);
+            cluster.TakeRange(s_holder);
+
+            cluster.Drops = static (from, to, message) =>
+                Apart(from, to, message) || message is Holdings || (from != to && message is Accepts);
+            cluster.Attempt(s_rival, LostWrite);
+            cluster.Drops = static (from, to, message) =>
+                Apart(from, to, message) || (from != to && message is Accepts);
+            cluster.Advance(1000);
+            cluster.Drops = Apart;
+            WriteAtBoth(cluster);
+        });
 
     [Fact]
     public void An_acceptor_refuses_a_prepare_below_the_floor() =>
@@ -130,16 +199,11 @@ public sealed class RangeCounterexampleTests
             && (message is IRangeMessage || (from == s_holder && message is Accepts or Prepare or Promise or Holdings));
         cluster.Attempt(s_holder, LostWrite);
         cluster.Simulated.StartSpares();
-        var answers = cluster.Simulated.ChangeMembers(s_rival, cluster.Simulated.Spares, [s_third]);
-        cluster.Simulated.World.Run(() => answers.Count > 0);
-        Assert.Null(answers[0].Error);
-        cluster.Advance(500);
+        cluster.ChangeMembers(s_rival, [.. cluster.Simulated.Spares], [s_third]);
 
-        cluster.Drops = static (from, to, message) =>
-            from != to && (IsDecision(message) || from == s_holder || to == s_holder);
+        cluster.Drops = static (from, to, message) => Without(s_holder, from, to, message);
         cluster.Write(s_rival, "first");
-        cluster.Drops = static (from, to, message) =>
-            from != to && (IsDecision(message) || from == s_rival || to == s_rival);
+        cluster.Drops = static (from, to, message) => Without(s_rival, from, to, message);
         cluster.Write(s_holder, "second");
     });
 
@@ -159,6 +223,10 @@ public sealed class RangeCounterexampleTests
     /// <summary>The rival and the holder reach only the third replica, and nobody announces a decision.</summary>
     private static bool Apart(ReplicaId from, ReplicaId to, IWireMessage message) =>
         from != to && (IsDecision(message) || (from != s_third && to != s_third));
+
+    /// <summary>One replica reaches no other, and nobody announces a decision.</summary>
+    private static bool Without(ReplicaId isolated, ReplicaId from, ReplicaId to, IWireMessage message) =>
+        from != to && (IsDecision(message) || from == isolated || to == isolated);
 
     /// <summary>The rival and the holder have disjoint quorums in each phase. Nobody announces a decision.</summary>
     private static bool InGrid(ReplicaId from, ReplicaId to, IWireMessage message) => from != to && message switch
@@ -185,16 +253,19 @@ public sealed class RangeCounterexampleTests
         cluster.Drops = dropsAfter;
     }
 
-    private static void Refute(Plants bug, string check, Action<RangeCluster> schedule)
+    private static void Refute(Plants bug, string check, Action<RangeCluster> schedule) =>
+        Refute(bug, check, s_three, schedule);
+
+    private static void Refute(Plants bug, string check, ClusterOptions shape, Action<RangeCluster> schedule)
     {
-        using (var correct = new RangeCluster(s_three) { Drops = Apart })
+        using (var correct = new RangeCluster(shape) { Drops = Apart })
         {
             schedule(correct);
             Assert.Equal("second", correct.Read(s_holder));
             correct.Simulated.ThrowIfFailed();
         }
 
-        var planted = new RangeCluster(s_three, bug) { Drops = Apart };
+        var planted = new RangeCluster(shape, bug) { Drops = Apart };
         schedule(planted);
         Assert.StartsWith(check, Assert.Throws<ViolationException>(planted.Dispose).Message, StringComparison.Ordinal);
     }
