@@ -6,8 +6,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Phase 1b for a range (rule 1 in RangeMessages.cs). Finding the range's keys takes a pass over the whole table, so it
-/// runs in steps between the acceptor's other messages.
+/// Phase 1b for a range (rule 1 in RangeMessages.cs). Finding the range's keys needs a scan of the whole table, so the
+/// scan runs in steps between the acceptor's other messages.
 /// </summary>
 internal sealed class AcceptorRanges(
     ReplicaContext context, AcceptorState state, AcceptorStorage storage, IActorRef self)
@@ -52,7 +52,9 @@ internal sealed class AcceptorRanges(
             return;
         }
 
-        if (state.Floors.Overlapping(range.Prefix) is var highest && highest.Ballot > range.Ballot)
+        // After a change of the voters, an undecided vote from the higher range could outrank this range's decisions.
+        var highest = state.Floors.Overlapping(range.Prefix);
+        if (highest.Ballot > range.Ballot)
         {
             context.Links.Send(prepare.From, new HigherRange(context.Self, highest));
             return;
@@ -80,7 +82,8 @@ internal sealed class AcceptorRanges(
 
         for (var end = Math.Min(report.Rows, report.Next + RowsPerStep); report.Next < end; report.Next++)
         {
-            if (state.Table.KeyAt(report.Next) is var key && range.Contains(key))
+            var key = state.Table.KeyAt(report.Next);
+            if (range.Contains(key))
             {
                 report.Existing.Add(key);
                 report.Found++;
@@ -97,7 +100,7 @@ internal sealed class AcceptorRanges(
         context.Links.Send(from, new RangePromise(context.Self, range, report.Existing.ShrunkTo(report.Found)));
     }
 
-    /// <summary>The keys that were found so far. The acceptor sends it to itself for each further step.</summary>
+    /// <summary>The progress of a scan. The acceptor sends this object to itself to run the next step.</summary>
     private sealed class Report(PrepareRange prepare, int rows) : INoSerializationVerificationNeeded, IRangeMessage
     {
         public PrepareRange Prepare => prepare;

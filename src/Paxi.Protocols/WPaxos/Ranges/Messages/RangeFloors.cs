@@ -7,7 +7,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>A ballot for the keys with a prefix. The default value has the zero ballot, and promises nothing.</summary>
 internal readonly record struct RangeBallot(ObjectKey Prefix, Ballot Ballot)
 {
-    /// <summary>The limit for the prefix, which is also that of home zones and placement rules.</summary>
+    /// <summary>The maximum length of the prefix. Home zones and placement rules have the same limit.</summary>
     public const int MaxPrefixBytes = 256;
 
     public int Size => 12 + Prefix.Length;
@@ -18,8 +18,8 @@ internal readonly record struct RangeBallot(ObjectKey Prefix, Ballot Ballot)
 }
 
 /// <summary>
-/// The ranges that an acceptor has promised (RangeMessages.cs). A range within another has the higher ballot, or it
-/// would add nothing. The set is immutable, so that the acceptor can share it with the router.
+/// The ranges that an acceptor has promised (RangeMessages.cs). A range within another one is kept only if its
+/// ballot is higher. The set is immutable, so that the acceptor can share it with the router.
 /// </summary>
 internal sealed class RangeFloors
 {
@@ -29,7 +29,7 @@ internal sealed class RangeFloors
 
     public ImmutableArray<RangeBallot> Ranges { get; }
 
-    /// <summary>The range with the highest ballot among those that contain the key; the default if none does.</summary>
+    /// <summary>The range with the highest ballot that contains the key; the default value if there is none.</summary>
     public RangeBallot Of(ObjectKey key)
     {
         var highest = default(RangeBallot);

@@ -4,10 +4,10 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Decides which ranges this replica should hold. A zone wants its home prefix as soon as it creates a key there. It
-/// wants any other prefix under which it keeps creating keys while no other zone does. Such a prefix ends with a
-/// separator, and the shortest is preferred: <c>ca/</c> for <c>ca/queue/17</c>, but <c>jobs/ca/</c> for
-/// <c>jobs/ca/17</c> if other zones create keys under <c>jobs/</c> too.
+/// Decides which ranges this replica should hold. A zone requests its home prefix as soon as it creates a key there. It
+/// requests any other prefix under which it keeps creating keys while no other zone does. Such a prefix ends with a
+/// separator, and the shortest one is preferred. For example, the zone requests <c>ca/</c> for <c>ca/queue/17</c>, but
+/// <c>jobs/ca/</c> for <c>jobs/ca/17</c> if other zones also create keys under <c>jobs/</c>.
 /// <para>
 /// One replica holds the ranges of its zone, and the others forward their new keys to it. If all voters are in one
 /// zone, forwarding would save nothing, so each replica counts as a zone of its own.
@@ -15,10 +15,10 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class RangeDemand(RouterContext router)
 {
-    /// <summary>A zone must create keys in this many heartbeat intervals, so that one burst takes no range.</summary>
+    /// <summary>A zone must create keys in this many heartbeat intervals, so that a burst acquires no range.</summary>
     private const int RequiredIntervals = 8;
 
-    /// <summary>The limit for the prefixes that are counted. Beyond it, the counting starts again.</summary>
+    /// <summary>The maximum number of prefixes that are counted. When it is reached, all counts are reset.</summary>
     private const int MaxPrefixes = 1024;
 
     /// <summary>How long a prefix counts as shared after another zone has created a key under it.</summary>
@@ -92,25 +92,29 @@ internal sealed class RangeDemand(RouterContext router)
     /// <summary>The prefixes of the key that may become a range, the shortest first.</summary>
     private static IEnumerable<ObjectKey> PrefixesOf(ObjectKey key, KeyVoters voters)
     {
-        var (ruleLength, hasSeparator) = (voters.Group.PrefixBytes.Length, false);
+        var ruleLength = voters.Group.PrefixBytes.Length;
+        var hasSeparator = false;
         var limit = Math.Min(key.Length, RangeBallot.MaxPrefixBytes);
         for (var length = Math.Max(2, ruleLength); length <= limit; length++)
         {
-            if ((char)key.Bytes[length - 1] is var last && char.IsAscii(last) && !char.IsAsciiLetterOrDigit(last))
+            var last = (char)key.Bytes[length - 1];
+            if (char.IsAscii(last) && !char.IsAsciiLetterOrDigit(last))
             {
                 hasSeparator = true;
                 yield return new ObjectKey(key.Span[..length]);
             }
         }
 
-        // There is no range of all keys, because every absent key would then be read from a phase-1 quorum.
+        // The empty prefix is excluded, because every read of an absent key would then need a phase-1 quorum.
         if (!hasSeparator && ruleLength > 0)
         {
             yield return new ObjectKey(key.Span[..ruleLength]);
         }
     }
 
-    /// <param name="Intervals">The heartbeat intervals in which this zone has created keys since another did.</param>
+    /// <param name="Intervals">
+    /// The number of heartbeat intervals in which this zone has created keys since another zone last created one.
+    /// </param>
     /// <param name="NextAt">When the next such interval begins.</param>
     private readonly record struct Use(int Intervals, TimeSpan NextAt, TimeSpan SharedUntil);
 }

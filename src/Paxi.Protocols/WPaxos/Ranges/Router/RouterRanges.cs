@@ -7,20 +7,24 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Phase 1a for a range (RangeMessages.cs). It acquires the ranges that <see cref="RangeDemand"/> chooses, and again
-/// those that this replica has lost in a restart or a change of the voters. Each costs every acceptor a pass over its
-/// table, so only one is acquired at a time, and at most one in an election timeout.
+/// Phase 1a for a range (RangeMessages.cs). It acquires the ranges that <see cref="RangeDemand"/> chooses, and
+/// reacquires those that this replica has lost in a restart or a change of the voters. Every acceptor scans its table
+/// for each request, so the replica acquires one range at a time, and at most one per election timeout.
 /// </summary>
 internal sealed class RouterRanges(RouterContext router)
 {
-    /// <summary>The limit for the promised ranges, because each new key is compared with all of them.</summary>
+    /// <summary>The maximum number of promised ranges. Each new key is compared with all of them.</summary>
     private const int MaxRanges = 256;
 
-    /// <summary>The limit of the backoff, in retransmit intervals. An answer may take long to collect.</summary>
+    /// <summary>The maximum backoff, in retransmit intervals. The scan of a large table delays the answer.</summary>
     private const int MaxIntervals = 32;
 
     private readonly RangeDemand _demand = new(router);
 
+    /// <summary>
+    /// A range from a joint epoch would be safe, because its phase 1 needs quorums of both the old and the new voters.
+    /// But the replica would lose it when that epoch ends.
+    /// </summary>
     private readonly bool _isAllowed = router.Replica.Epoch is { Level: >= Epoch.RangesLevel, IsJoint: false };
 
     private Acquisition? _acquisition;
@@ -46,7 +50,7 @@ internal sealed class RouterRanges(RouterContext router)
         }
     }
 
-    /// <summary>Call this when another replica, or this one by phase 1, becomes the first owner of a key.</summary>
+    /// <summary>Call this when another replica becomes a key's first owner, or this one does by phase 1.</summary>
     public void OnCreated(ObjectKey key, ReplicaId creator)
     {
         if (_isAllowed && _demand.OnCreated(key, creator) is { } prefix)
@@ -73,8 +77,8 @@ internal sealed class RouterRanges(RouterContext router)
     }
 
     /// <summary>
-    /// The replica that should hold a promised range. A promise never ends, so a range needs a holder even if it gets
-    /// no new keys: without a phase-1 quorum, nobody else can read its absent keys.
+    /// The replica that should hold a promised range. A promise never expires, so a range needs a holder even if it
+    /// gets no new keys. Only the holder can read the range's absent keys without a phase-1 quorum.
     /// </summary>
     private ReplicaId? SuccessorOf(RangeBallot range)
     {
@@ -106,7 +110,7 @@ internal sealed class RouterRanges(RouterContext router)
         }
     }
 
-    /// <summary>The prefixes of homes are exempt, because the settings limit their number.</summary>
+    /// <summary>The prefixes of home zones are exempt, because the settings limit their number.</summary>
     private bool HasRoomFor(RangeBallot range) =>
         router.Options.Homes.HomeOf(range.Prefix.Span)?.Prefix.Length == range.Prefix.Length
         || Floors.With(range).Ranges.Length <= Math.Max(MaxRanges, Floors.Ranges.Length);

@@ -5,8 +5,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// The router's view of the ranges: those that its acceptor has promised to any replica, and among them those that it
-/// holds (rule 4 in RangeMessages.cs).
+/// The ranges that the local acceptor has promised to any replica, and the subset that this replica holds (rule 4 in
+/// RangeMessages.cs).
 /// </summary>
 internal sealed class HeldRanges(ReplicaContext context)
 {
@@ -21,8 +21,8 @@ internal sealed class HeldRanges(ReplicaContext context)
     public bool Holds(RangeBallot range) => _held.ContainsKey(range);
 
     /// <summary>
-    /// The range in which the key would be created, whoever holds it; null if there is none. A range says nothing about
-    /// the keys of a placement rule within it, because they have other quorums.
+    /// The range in which the key would be created, whichever replica holds it; null if there is none. A range excludes
+    /// the keys of a placement rule with a longer prefix, because those keys have other quorums.
     /// </summary>
     public RangeBallot? RangeOf(ObjectKey key) => Floors.Of(key) is { Ballot.IsZero: false } range
         && range.Prefix.Length >= context.KeyQuorums.Of(key).PrefixBytes.Length ? range : null;
@@ -46,7 +46,7 @@ internal sealed class HeldRanges(ReplicaContext context)
         _held = _held.Where(held => floors.Ranges.Contains(held.Key)).ToDictionary();
     }
 
-    /// <summary>Continues with the ranges of an epoch that had the same quorums, and whose table is kept too.</summary>
+    /// <summary>Keeps the previous epoch's ranges. That needs the same quorums and the router's table.</summary>
     public void Resume(HeldRanges before)
     {
         _held = before._held;

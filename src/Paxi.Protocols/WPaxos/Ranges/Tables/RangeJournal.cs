@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Stores the acceptor's range promises. They are few and rarely change, so one record has them all.
+/// Stores the acceptor's range promises. There are few of them and they rarely change, so they share a record.
 /// <code>
 /// table 14   (empty)   format 1, count, and for each range its prefix and its ballot u64   from level 8
 /// </code>
@@ -32,7 +32,8 @@ internal static class RangeJournal
         try
         {
             var reader = new WireReader(value);
-            var ranges = reader.Byte() is var format && format == Format
+            var format = reader.Byte();
+            var ranges = format == Format
                 ? RangeWire.ReadRanges(ref reader)
                 : throw new WireFormatException($"this release does not know the format {format}");
             return reader.End ? ranges : throw new WireFormatException($"{reader.Remaining} bytes too many");
