@@ -143,7 +143,7 @@ internal sealed class WPaxosProtocol : IProtocol
         IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
         JournalLogs.FoldVotes(store) is [_, ..] votes ? votes
         : LossJournal.Prepare(store, epoch, context) is [_, ..] restored ? restored
-        : SweepJournal.Prepare(store, epoch) is [_, ..] swept ? swept
+        : SweepJournal.Prepare(store, epoch, context) is [_, ..] swept ? swept
         : CommitJournal.Prepare(store, epoch);
 
     public void Replay(JournalReplay replay) => WPaxosReplay.Run(replay);

@@ -142,6 +142,9 @@ public abstract class Check
     /// </summary>
     public virtual void LostDisk(ReplicaId replica) { }
 
+    /// <summary>Called when the replica erases all its keys and their promises, but keeps its other data.</summary>
+    internal virtual void ErasesAll(ReplicaId replica) { }
+
     /// <summary>
     /// Called when an operation has completed, or has certainly failed. In the latter case its <c>Ok</c> is false.
     /// </summary>

@@ -332,6 +332,15 @@ internal sealed partial class CheckSuite
         }
     }
 
+    /// <inheritdoc cref="Check.ErasesAll"/>
+    internal void ErasesAll(ReplicaId replica)
+    {
+        foreach (var check in _checks)
+        {
+            check.ErasesAll(replica);
+        }
+    }
+
     /// <inheritdoc cref="Check.Answered"/>
     public void Answered(ClientAnswer answer)
     {

@@ -1,6 +1,4 @@
 using Paxi.Actors;
-using Paxi.Actors.Epochs;
-using Paxi.Actors.Quorums;
 
 namespace Paxi.TestKit.Checks;
 
@@ -10,7 +8,6 @@ namespace Paxi.TestKit.Checks;
 internal sealed class PromiseCheck : Check
 {
     private readonly Dictionary<(ReplicaId Replica, string Log), Ballot> _promised = [];
-    private readonly Dictionary<ReplicaId, long> _lastSweeps = [];
 
     public override string Name => "promises";
 
@@ -38,20 +35,7 @@ internal sealed class PromiseCheck : Check
     public override void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch) =>
         Accepted(replica, log, after + 1, ballot, batch);
 
-    /// <summary>
-    /// A replica that has no vote erases all its keys when it learns of a sweep, and then joins like one with a new
-    /// disk.
-    /// </summary>
-    public override void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
-    {
-        var (sweep, voters) = (epoch.Generation.SweptEpoch, epoch.IsJoint ? epoch.Before : epoch.Voters);
-        if (sweep > _lastSweeps.GetValueOrDefault(replica) && !voters.Contains(replica))
-        {
-            LostDisk(replica);
-        }
-
-        _lastSweeps[replica] = sweep;
-    }
+    internal override void ErasesAll(ReplicaId replica) => LostDisk(replica);
 
     public override void LostDisk(ReplicaId replica)
     {

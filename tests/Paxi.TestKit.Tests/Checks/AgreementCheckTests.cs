@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.TestKit.Checks;
 using Xunit;
@@ -126,6 +127,21 @@ public sealed class AgreementCheckTests : CheckSpec
         Assert.Null(suite.Violation);
         suite.Restarted(A);
         suite.Promised(A, "", One);
+        Expect(suite, "promises", "after it had promised 2.1.2");
+    }
+
+    [Fact]
+    public void Promises_are_forgotten_only_by_the_replica_that_erases_its_keys()
+    {
+        var suite = Suite(new PromiseCheck());
+        suite.Promised(A, "", Two);
+        suite.Promised(B, "", Two);
+        suite.ErasesAll(A);
+        suite.Promised(A, "", One);
+        Assert.Null(suite.Violation);
+
+        suite.Began(B, new Epoch(3, [A]) { Generation = new() { SweptEpoch = 2 } }, QuorumSystem.Majority([A]));
+        suite.Promised(B, "", One);
         Expect(suite, "promises", "after it had promised 2.1.2");
     }
 

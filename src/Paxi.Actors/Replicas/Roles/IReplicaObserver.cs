@@ -49,6 +49,9 @@ public interface IReplicaObserver
     /// <summary>The replica proposes a sweep, in which this epoch erases the logs of these objects.</summary>
     void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) { }
 
+    /// <summary>The replica erases all its objects and their promises, because it had no vote in a sweep.</summary>
+    internal void ErasesAll(ReplicaId replica) { }
+
     /// <summary>
     /// A role's state may have changed. The simulator keeps the object, and checks the <see cref="ReplicaInvariant"/>s
     /// of its type.

@@ -42,6 +42,15 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
     public void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) =>
         cluster.Lives.OnProposed(epoch, objects);
 
+    void IReplicaObserver.ErasesAll(ReplicaId replica)
+    {
+        if (!system.IsDead)
+        {
+            cluster.Coverage["replicas that erased all keys"]++;
+            cluster.Checks.ErasesAll(replica);
+        }
+    }
+
     private string LifeOf(string log) => cluster.Lives.LogOf(log, _epoch);
 
     public void Removed(ReplicaId replica, ReplicaId voter)

@@ -1,5 +1,6 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using static Paxi.Actors.Journal.SweepRecords;
@@ -87,7 +88,9 @@ internal static class SweepJournal
     }
 
     /// <summary>The next writes that bring the journal to the epoch's last sweep; none if it is there.</summary>
-    public static IReadOnlyList<JournalWrite> Prepare(IJournalStore store, Epoch epoch)
+    /// <param name="context">Provides the observer, which is notified if all objects are erased.</param>
+    public static IReadOnlyList<JournalWrite> Prepare(
+        IJournalStore store, Epoch epoch, Func<ReplicaContext>? context = null)
     {
         var (applied, swept) = (ReadSwept(store), epoch.Generation.SweptEpoch);
         if (applied == swept)
@@ -103,6 +106,11 @@ internal static class SweepJournal
         if (MissedBytes(store, applied, swept) is { } bytes)
         {
             return EraseMissed(store, applied, swept, areMany: bytes > MaxLoadedBytes);
+        }
+
+        if (context?.Invoke() is { } replica)
+        {
+            replica.Observer.ErasesAll(replica.Self);
         }
 
         // The replica was not a voter at that sweep. It does not know the erased keys, and would bring them back.
