@@ -129,6 +129,25 @@ public sealed class RangeTests
     }
 
     [Fact]
+    public void A_restarted_holder_takes_a_range_that_is_in_use_before_the_idle_ones()
+    {
+        using var cluster = new ThreeRegionCluster(Home);
+        for (var number = 1; number <= 12; number++)
+        {
+            TakeRange(cluster, $"a{number}/", held: number);
+        }
+
+        cluster.Do(California, Write(NewKey("ca/")));
+        cluster.Advance(2);
+        cluster.Simulated.Node("1.1").Restart();
+        cluster.Advance(1);
+        cluster.Do(California, Write(NewKey("ca/")));
+        cluster.Advance(1);
+
+        Assert.Equal(1, Rounds(cluster, California, Write(NewKey("ca/"))));
+    }
+
+    [Fact]
     public void A_range_outlives_a_sweep_and_creates_an_erased_key_again()
     {
         using var cluster = new ThreeRegionCluster($"{Home}\nstore.reclaim-bytes = 1, sessions.result-retention = 1s");
@@ -246,14 +265,14 @@ public sealed class RangeTests
         return (int)Math.Round(cluster.Time(zone, command) / (zone == California ? FromCalifornia : FromOhio));
     }
 
-    private void TakeRange(ThreeRegionCluster cluster, string prefix)
+    private void TakeRange(ThreeRegionCluster cluster, string prefix, int held = 1)
     {
         for (var step = 0; step < 20; step++)
         {
             cluster.Do(California, Write(NewKey(prefix)));
         }
 
-        Assert.Equal(1, cluster.Count(California, "ranges"));
+        Assert.Equal(held, cluster.Count(California, "ranges"));
     }
 
     private string NewKey(string prefix) => $"{prefix}{++_keys}";

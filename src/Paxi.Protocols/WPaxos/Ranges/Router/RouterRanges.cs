@@ -30,7 +30,12 @@ internal sealed class RouterRanges(RouterContext router)
     private Acquisition? _acquisition;
     private TimeSpan _nextStartAt;
 
+    /// <summary>The prefix that is acquired next. It is in use, so it precedes the ranges that were lost.</summary>
+    private ObjectKey? _wanted;
+
     private RangeFloors Floors => router.Ranges.Floors;
+
+    private bool MayStart => _isAllowed && _acquisition is null && router.Now >= _nextStartAt;
 
     public (string, object)[] Status() =>
         [("ranges", router.Ranges.Count), ("created-in-ranges", router.Counts.CreatedInRanges)];
@@ -53,9 +58,11 @@ internal sealed class RouterRanges(RouterContext router)
     /// <summary>Call this when another replica becomes a key's first owner, or this one does by phase 1.</summary>
     public void OnCreated(ObjectKey key, ReplicaId creator)
     {
-        if (_isAllowed && _demand.OnCreated(key, creator) is { } prefix)
+        if (_isAllowed && (_demand.OnCreated(key, creator) ?? LostPrefixOf(key)) is { } prefix
+            && prefix != _acquisition?.Range.Prefix)
         {
-            TryAcquire(prefix);
+            _wanted = prefix;
+            TryAcquireWanted();
         }
     }
 
@@ -67,14 +74,20 @@ internal sealed class RouterRanges(RouterContext router)
             return;
         }
 
+        TryAcquireWanted();
         foreach (var range in Floors.Ranges)
         {
-            if (!router.Ranges.Holds(range) && SuccessorOf(range) == router.Self)
+            if (IsLost(range))
             {
                 TryAcquire(range.Prefix);
             }
         }
     }
+
+    private ObjectKey? LostPrefixOf(ObjectKey key) =>
+        router.Ranges.RangeOf(key) is { } range && IsLost(range) ? range.Prefix : null;
+
+    private bool IsLost(RangeBallot range) => !router.Ranges.Holds(range) && SuccessorOf(range) == router.Self;
 
     /// <summary>
     /// The replica that should hold a promised range. A promise never expires, so a range needs a holder even if it
@@ -88,9 +101,18 @@ internal sealed class RouterRanges(RouterContext router)
             : voters.FallbackOwner(range.Prefix, owner.Zone);
     }
 
+    private void TryAcquireWanted()
+    {
+        if (_wanted is { } prefix && MayStart)
+        {
+            _wanted = null;
+            TryAcquire(prefix);
+        }
+    }
+
     private void TryAcquire(ObjectKey prefix)
     {
-        if (!_isAllowed || _acquisition is not null || router.Now < _nextStartAt)
+        if (!MayStart)
         {
             return;
         }
