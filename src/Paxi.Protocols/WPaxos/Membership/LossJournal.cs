@@ -64,7 +64,7 @@ internal sealed class LossJournal
             // Every surviving voter has synced. Any other replica may have slots that they lack, so it starts empty.
             if (WPaxosJournal.ReadSynced(store) != loss.JointEpoch)
             {
-                return [.. WPaxosJournal.EraseAll(store), Progress(loss, next: null)];
+                return [.. WPaxosJournal.EraseAll(store), CommitJournal.DeleteAll, Progress(loss, next: null)];
             }
 
             // A batch changes only objects before the next one, so the fold remains valid for all later batches.

@@ -88,7 +88,8 @@ internal static class CommitJournal
 
     /// <summary>
     /// The IDs of the receipts that name a slot which this journal does not cover. The others can be very many, because
-    /// forgetting writes nothing. They are not needed, because all survivors will cover the slots that they name.
+    /// forgetting writes nothing. All survivors will cover the slots that they name, and the first object's receipt
+    /// names all other parts. That receipt is missing only if the object's state was copied from the lost zone.
     /// </summary>
     private static IEnumerable<TransactionId> FindNeeded(IJournalStore store, ZoneLoss loss)
     {
