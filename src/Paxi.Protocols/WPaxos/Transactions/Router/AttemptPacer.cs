@@ -1,3 +1,5 @@
+using Paxi.Actors.StateMachines;
+
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
@@ -10,9 +12,12 @@ internal sealed class AttemptPacer(RouterContext router)
     private const int MaxPerFlush = 32;
 
     private readonly Queue<TransactionRequest> _held = new();
+    private readonly WantedObjects _wanted = new();
     private int _begun;
 
     public int Count => _held.Count;
+
+    public bool IsWanted(ObjectKey key) => _wanted.Contains(key);
 
     /// <summary>Returns false if the transaction need not wait for a flush.</summary>
     public bool TryHold(TransactionRequest transaction)
@@ -23,6 +28,7 @@ internal sealed class AttemptPacer(RouterContext router)
         }
 
         _held.Enqueue(transaction);
+        _wanted.Add(transaction);
         return true;
     }
 
@@ -37,7 +43,7 @@ internal sealed class AttemptPacer(RouterContext router)
     public void OnFlush() => _begun = 0;
 
     /// <summary>Null if none is held, or the next one must wait for another flush.</summary>
-    public TransactionRequest? Release() => _begun < MaxPerFlush && _held.Count > 0 ? _held.Dequeue() : null;
+    public TransactionRequest? Release() => _begun < MaxPerFlush && _held.Count > 0 ? Dequeue() : null;
 
     /// <summary>Removes the transactions at the front that have arrived before that time.</summary>
     public List<TransactionRequest> RemoveBefore(TimeSpan arrival)
@@ -45,9 +51,16 @@ internal sealed class AttemptPacer(RouterContext router)
         var removed = new List<TransactionRequest>();
         while (_held.TryPeek(out var first) && first.Since < arrival)
         {
-            removed.Add(_held.Dequeue());
+            removed.Add(Dequeue());
         }
 
         return removed;
+    }
+
+    private TransactionRequest Dequeue()
+    {
+        var first = _held.Dequeue();
+        _wanted.Remove(first);
+        return first;
     }
 }

@@ -117,7 +117,8 @@ internal sealed class ClientTransactions(
 
     private bool HasRoomFor(ObjectKey[] objects)
     {
-        var hasQueue = Array.Exists(objects, key => attempts.HasQueue(key) || _queue.IsWanted(key));
+        var hasQueue = Array.Exists(
+            objects, key => attempts.HasQueue(key) || _queue.IsWanted(key) || _pacer.IsWanted(key));
         var limit = hasQueue ? MaxTransactions : MaxTransactions + UnqueuedReserve;
         return attempts.Count - _stalledRounds + Queued < limit;
     }

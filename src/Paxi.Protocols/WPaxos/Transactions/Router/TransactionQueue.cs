@@ -20,8 +20,8 @@ internal sealed class TransactionQueue
 
     private readonly Dictionary<ObjectKey, ClientTransaction> _users = [];
 
-    /// <summary>How many waiting transactions need each object.</summary>
-    private readonly Dictionary<ObjectKey, int> _wanted = [];
+    private readonly WantedObjects _wanted = new();
+
     /// <summary>The groups that have ended, and whose objects no new group may use yet.</summary>
     private readonly HashSet<Transaction> _kept = [];
 
@@ -34,7 +34,7 @@ internal sealed class TransactionQueue
 
     public ClientTransaction? UserOf(ObjectKey key) => _users.GetValueOrDefault(key);
 
-    public bool IsWanted(ObjectKey key) => _wanted.ContainsKey(key);
+    public bool IsWanted(ObjectKey key) => _wanted.Contains(key);
 
     /// <summary>Returns false if the transaction need not wait.</summary>
     public bool TryAdd(TransactionRequest request)
@@ -45,7 +45,7 @@ internal sealed class TransactionQueue
         }
 
         _waiting.Add(request);
-        AdjustWantedCounts(request, 1);
+        _wanted.Add(request);
         return true;
     }
 
@@ -53,7 +53,7 @@ internal sealed class TransactionQueue
     public void Return(TransactionRequest[] requests)
     {
         _waiting = requests is [] ? _waiting : [.. requests.Concat(_waiting).OrderBy(static one => one.Since)];
-        Array.ForEach(requests, request => AdjustWantedCounts(request, 1));
+        Array.ForEach(requests, _wanted.Add);
         HasChanged |= requests.Length > 0;
     }
 
@@ -61,7 +61,7 @@ internal sealed class TransactionQueue
     {
         var removed = _waiting.FindAll(request => request.Since < arrival);
         HasChanged |= _waiting.RemoveAll(request => request.Since < arrival) > 0;
-        removed.ForEach(request => AdjustWantedCounts(request, -1));
+        removed.ForEach(_wanted.Remove);
         return removed;
     }
 
@@ -121,7 +121,7 @@ internal sealed class TransactionQueue
             }
 
             joined[0].Add([request], added, groupOf);
-            AdjustWantedCounts(request, -1);
+            _wanted.Remove(request);
         }
 
         (_waiting, HasChanged) = (stillWaiting, false);
@@ -132,17 +132,6 @@ internal sealed class TransactionQueue
         || (joined.Sum(static group => group.Requests.Count) < MaxTransactions
             && joined.Sum(static group => group.Objects.Count) + added.Length <= MaxObjects
             && joined.Sum(static group => group.NameBytes) + added.Sum(static key => key.Length) <= MaxNameBytes);
-
-    private void AdjustWantedCounts(TransactionRequest request, int change)
-    {
-        foreach (var key in request.Objects)
-        {
-            if ((_wanted[key] = _wanted.GetValueOrDefault(key) + change) == 0)
-            {
-                _wanted.Remove(key);
-            }
-        }
-    }
 
     private sealed class Group
     {
