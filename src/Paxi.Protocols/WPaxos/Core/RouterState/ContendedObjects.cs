@@ -57,6 +57,9 @@ internal sealed class ContendedObjects(RouterContext router)
     /// <summary>The number of objects that this replica claims.</summary>
     public int Count => _ownClaims.Count;
 
+    /// <summary>Whether this replica had more transactions than one group can take at the last tick.</summary>
+    public bool HasBacklog { get; set; }
+
     /// <summary>How long an announcement is valid. A claim is announced four times in this period.</summary>
     private TimeSpan Validity => 2 * router.Options.ElectionTimeout;
 
@@ -226,6 +229,13 @@ internal sealed class ContendedObjects(RouterContext router)
     {
         var measured = voters.WriteRoundTrip ?? TimeSpan.Zero;
         var announced = _claimants.GetValueOrDefault(router.Self)?.RoundTripTo(voters) ?? measured;
+
+        // A backlog lengthens the measured round trips. An idle replica would take the claim, and become as slow.
+        if (HasBacklog && announced > TimeSpan.Zero && measured > announced)
+        {
+            return announced;
+        }
+
         return IsMuchShorter(measured, announced) || IsMuchShorter(announced, measured) ? measured : announced;
     }
 
