@@ -14,6 +14,7 @@ namespace Paxi.Protocols.WPaxos;
 /// </code>
 /// While decisions are frequent, the delay for other zones lasts until the next heartbeat, whose packets they share.
 /// The handover of a lock is announced at the next flush, because its waiters read their nearest replica.
+/// So are all decisions when a peer is about to take an object, because it would otherwise propose them again.
 /// </summary>
 internal sealed class Announcer(RouterContext router)
 {
@@ -38,7 +39,7 @@ internal sealed class Announcer(RouterContext router)
     private TimeSpan _batchUntil = TimeSpan.MinValue;
 
     private bool _awaitsHeartbeat;
-    private bool _hasLockHandover;
+    private bool _isUrgent;
 
     private VoteSet OwnZone => router.Neighbours.OwnZone;
 
@@ -51,7 +52,7 @@ internal sealed class Announcer(RouterContext router)
     public void OnDecided(DecidedInOrder decided)
     {
         _decided.Add((decided.Proposal, decided.IsOwn));
-        _hasLockHandover |=
+        _isUrgent |=
             LockMarkers.SeemsHandover(decided.Proposal.Place.Object.Span, decided.Proposal.Batch.Payload.Span);
         router.Flusher.Queue();
         var targets = decided.Notified;
@@ -69,9 +70,12 @@ internal sealed class Announcer(RouterContext router)
         }
     }
 
+    /// <summary>Makes the next flush announce all decisions, before it forwards any request.</summary>
+    public void AnnounceAtFlush() => _isUrgent |= _announcements.Count > 0;
+
     public void OnFlush()
     {
-        if (_hasLockHandover)
+        if (_isUrgent)
         {
             AnnounceAll();
         }
@@ -175,7 +179,7 @@ internal sealed class Announcer(RouterContext router)
 
         _announcements.Clear();
         _awaitsHeartbeat = false;
-        _hasLockHandover = false;
+        _isUrgent = false;
         _checksums.Send(router.Neighbours.All);
         if (router.Options.HeartbeatInterval <= MaxDelaysPerHeartbeat * router.Options.AnnounceDelay)
         {

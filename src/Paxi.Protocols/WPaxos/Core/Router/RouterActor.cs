@@ -62,7 +62,7 @@ internal sealed class RouterActor : RoleActor
         _moves = new RouterMoves(_router, _owners.Table, splitter.StaysWithHolder, reservations.IsReserved);
         _admission = new RequestAdmission(_router, _owners, splitter, _sweep, _moves, Route);
         _routes = new Routes(_router, _owners, _reads, _moves);
-        _transactions = new Coordinator(_router, _owners, _routes, reservations, _moves);
+        _transactions = new Coordinator(_router, _owners, _routes, _announcer, reservations, _moves);
         _votes = new VoteRounds(_router, _owners, _announcer, _reads.Leases.OnVoted, _transactions.OnPartVoted);
         _stop = new OrderlyStop(_router, _owners, _transactions, _votes, _announcer, _reads.Leases);
         _ownership = new OwnershipChanges(_router, _owners, _routes, _transactions, _stop, _ranges);

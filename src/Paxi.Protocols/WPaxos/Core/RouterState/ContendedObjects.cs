@@ -18,7 +18,8 @@ namespace Paxi.Protocols.WPaxos;
 //      again before each object is taken. The same replica settles what an aborted attempt has left.
 //   3. A replica does not hand over a claimed object, and a request for that object alone does not steal it.
 //   4. Within a replica, transactions reserve their objects in ascending order, and wait for each in FIFO order. They
-//      first wait in TransactionQueue, and "transaction" below means a whole group.
+//      first wait in TransactionQueue, and "transaction" below means a whole group. Before that, a transaction may
+//      take its unclaimed objects once, in a prefetch. That is an attempt under the same rules, which proposes nothing.
 //
 // Assume that no replica fails, that messages arrive in time, and that distances are stable. If transactions keep
 // aborting each other, some replicas claim objects (1). Let W be the one with the highest priority. Once its claim of

@@ -83,6 +83,9 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent)
         return added;
     }
 
+    public bool NeedsPhase1(ObjectKey key) =>
+        Table[key].Ballot.IsZero ? router.Ranges.BallotFor(key) is null : !Table[key].IsOwned;
+
     /// <summary>The phase 1 of a range counts for each of its new keys (rule 4 in RangeMessages.cs).</summary>
     private void OwnIfInHeldRange(ObjectKey key)
     {

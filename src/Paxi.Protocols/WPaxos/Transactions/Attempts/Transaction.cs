@@ -76,6 +76,9 @@ internal sealed class ClientTransaction(long number, TransactionRequest[] reques
     /// <summary>The transactions in the order of execution. Some may leave, but their objects stay.</summary>
     public TransactionRequest[] Requests { get; set; } = requests;
 
+    /// <summary>Whether the attempt only takes some objects of its one transaction, and proposes nothing.</summary>
+    public bool IsPrefetch { get; private init; }
+
     /// <summary>The results of the dry run.</summary>
     public IReadOnlyList<ResultBlock> Results { get; set; } = [];
 
@@ -87,6 +90,10 @@ internal sealed class ClientTransaction(long number, TransactionRequest[] reques
 
     /// <summary>Whether its last slot is decided.</summary>
     public bool IsComplete => Step is TransactionStep.Closing && Undecided.Count == 0;
+
+    /// <param name="objects">Some of the transaction's objects, in ascending order.</param>
+    public static ClientTransaction Prefetch(long number, TransactionRequest transaction, ObjectKey[] objects) =>
+        new(number, [transaction]) { Objects = objects, IsPrefetch = true };
 
     public override bool MustYieldTo(Share blocker) => true;
 }

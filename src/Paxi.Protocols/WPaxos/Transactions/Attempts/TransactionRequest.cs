@@ -13,6 +13,9 @@ internal sealed record TransactionRequest(ObjectKey[] Objects, OwnedRequest Requ
     /// <summary>The number of its attempts that have failed.</summary>
     public int Failures { get; init; }
 
+    /// <summary>Whether a prefetch has taken its objects. They may have been lost again since.</summary>
+    public bool IsPrefetched { get; init; }
+
     /// <inheritdoc cref="TransactionRoutes.OriginOf"/>
     public ReplicaId Origin { get; init; }
 

@@ -8,7 +8,8 @@ namespace Paxi.Protocols.WPaxos;
 /// Decides where a transaction runs, and whether this replica may take its objects. A claimant is a replica that has
 /// asked for all transactions on a contended object (ContendedObjects.cs).
 /// </summary>
-internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, Routes routes, TransactionMoves moves)
+internal sealed class TransactionRoutes(
+    RouterContext router, OwnerPool owners, Routes routes, Announcer announcer, TransactionMoves moves)
 {
     /// <summary>How often a settlement is left to a claimant, at which it may wait in a queue.</summary>
     private const int MaxClaimantAttempts = 6;
@@ -50,6 +51,12 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
             return false;
         }
 
+        // The claimant takes this replica's objects, and repeats the slots that it does not know to be decided.
+        if (Array.Exists(objects, key => owners.Table[key].IsOwned))
+        {
+            announcer.AnnounceAtFlush();
+        }
+
         // At the hop limit, the gateway has the client retry. Running it here would abort the claimant's transaction.
         routes.Forward(claimant, request);
         return true;
@@ -81,7 +88,10 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
         }
 
         // A transaction that has another claimant continues there. One that has none follows a handover.
-        var claimant = router.Contended.ClaimantOf(transaction.Objects, router.Self);
+        var objects = transaction is ClientTransaction { IsPrefetch: true, Requests: [var only] }
+            ? only.Objects
+            : transaction.Objects;
+        var claimant = router.Contended.ClaimantOf(objects, router.Self);
         if (claimant == router.Self || (claimant is null && !moves.WasHandedOver(key)))
         {
             router.Contended.Claim(key, ballot.Owner);
@@ -98,6 +108,32 @@ internal sealed class TransactionRoutes(RouterContext router, OwnerPool owners, 
             && Array.Exists(running.Requests, one => !one.Request.IsResend && one.Origin != waiting.Origin))
         {
             router.Contended.Claim(key, waiting.Origin);
+        }
+    }
+
+    /// <summary>
+    /// The objects to prefetch for a transaction that runs here because of a claim; empty for any other transaction.
+    /// They are new, or belong to the zone of its client. Objects of another zone may be in use by a competitor, which
+    /// separate prefetches would abort again and again.
+    /// </summary>
+    public ObjectKey[] FindMissingAtClaimant(TransactionRequest transaction)
+    {
+        var asked = transaction.Request.Asked;
+        if (ClaimantOf(transaction.Objects, asked) != router.Self)
+        {
+            return [];
+        }
+
+        // Until the claimed objects are owned here, the competition for them is not over.
+        return Array.Exists(transaction.Objects, key => !owners.Table[key].IsOwned && router.Contended.IsClaimed(key))
+            ? []
+            : Array.FindAll(transaction.Objects, Lacks);
+
+        bool Lacks(ObjectKey key)
+        {
+            var ballot = owners.Table[key].Ballot;
+            var isOfClient = ballot.IsZero || ballot.Owner.Zone == asked.Zone;
+            return isOfClient && owners.NeedsPhase1(key);
         }
     }
 

@@ -28,7 +28,8 @@ internal sealed class ClientTransactions(
 
     /// <summary>
     /// Transactions further back in the queue take no object in advance. Their phase 1 would delay the running group,
-    /// and would steal the objects from another replica if the transactions moved there meanwhile.
+    /// and would steal the objects from another replica if the transactions moved there meanwhile. For the same
+    /// reasons, there is no prefetch while this replica has more transactions than this.
     /// </summary>
     private const int MaxAnnounced = 64;
 
@@ -75,11 +76,43 @@ internal sealed class ClientTransactions(
     {
         owners.Waiting += transaction.Request.Batch.Count;
         _commands.Add(transaction.Command);
-        if (!_pacer.TryHold(transaction) && !TryQueue(transaction))
+        if (!_pacer.TryHold(transaction) && !TryPrefetch(transaction) && !TryQueue(transaction))
         {
             _pacer.OnBegun();
             attempts.ReserveNext(CreateAttempt([transaction]));
         }
+    }
+
+    /// <summary>
+    /// Takes a transaction's other objects before it queues for a claimed one. Its group would otherwise block the
+    /// claimed object during their phase 1, which may also wait for the lease of a distant owner.
+    /// </summary>
+    private bool TryPrefetch(TransactionRequest transaction)
+    {
+        if (transaction is not { IsPrefetched: false, Failures: 0, Refusal: null }
+            || _commands.Count > MaxAnnounced)
+        {
+            return false;
+        }
+
+        // Objects that other transactions need too are taken once, by their common group.
+        var missing = routing.FindMissingAtClaimant(transaction);
+        if (missing is [] || Array.Exists(missing, key => _queue.UserOf(key) is not null || _queue.IsWanted(key)))
+        {
+            return false;
+        }
+
+        var prefetch = ClientTransaction.Prefetch(attempts.NextNumber(), transaction, missing);
+        _pacer.OnBegun();
+        attempts.Add(prefetch);
+        attempts.ReserveNext(prefetch);
+        return true;
+    }
+
+    public void OnPrefetched(ClientTransaction prefetch)
+    {
+        host.End(prefetch);
+        Admit(prefetch.Requests[0] with { IsPrefetched = true });
     }
 
     private bool TryQueue(TransactionRequest transaction)
@@ -135,7 +168,7 @@ internal sealed class ClientTransactions(
         _pacer.OnFlush();
         while (_pacer.Release() is { } transaction)
         {
-            if (!TryQueue(transaction))
+            if (!TryPrefetch(transaction) && !TryQueue(transaction))
             {
                 _pacer.OnBegun();
                 BeginOrRedirect(CreateAttempt([transaction]));

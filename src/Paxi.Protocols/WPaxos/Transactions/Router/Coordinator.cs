@@ -11,6 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <code>
 /// Attempt              Begun by             Once its objects are reserved
 /// ClientTransaction    ClientTransactions   GroupCommit      commits a group of the clients' transactions
+///   as a prefetch      ClientTransactions   (none)           releases them, and queues its transaction
 /// PartSettlement       Settlements          PartRecovery     resolves the parts in doubt of a failed attempt
 /// TwoPhaseSettlement   Settlements          TwoPhaseCommit   settles a stored two-phase commit
 /// </code>
@@ -39,13 +40,14 @@ internal sealed class Coordinator : IAttemptHost
     private long _failed;
 
     public Coordinator(
-        RouterContext router, OwnerPool owners, Routes routes, Reservations reservations, RouterMoves moves)
+        RouterContext router, OwnerPool owners, Routes routes, Announcer announcer, Reservations reservations,
+        RouterMoves moves)
     {
         _router = router;
         _owners = owners;
         _reservations = reservations;
         _moves = new TransactionMoves(router.Contended, owners.Table, reservations, moves.Handovers, moves.Returns);
-        _routing = new TransactionRoutes(router, owners, routes, _moves);
+        _routing = new TransactionRoutes(router, owners, routes, announcer, _moves);
         _attempts = new RunningAttempts(router, owners, reservations, _routing);
         _backOffs = new BackOffs(router);
         _rounds = new JointRounds(_attempts, owners);
@@ -258,6 +260,9 @@ internal sealed class Coordinator : IAttemptHost
     {
         switch (attempt)
         {
+            case ClientTransaction { IsPrefetch: true } prefetch:
+                _clients.OnPrefetched(prefetch);
+                break;
             case ClientTransaction group:
                 _groups.Begin(group);
                 break;
