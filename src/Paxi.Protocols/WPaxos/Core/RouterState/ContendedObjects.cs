@@ -117,7 +117,7 @@ internal sealed class ContendedObjects(RouterContext router)
             return false;
         }
 
-        return IsMuchShorter(OwnRoundTripTo(voters), _claimants[claimant].RoundTripTo(voters));
+        return !HasBacklog && IsMuchShorter(OwnRoundTripTo(voters), _claimants[claimant].RoundTripTo(voters));
     }
 
     /// <summary>Whether that claimant would be chosen even if this replica claimed the object too.</summary>

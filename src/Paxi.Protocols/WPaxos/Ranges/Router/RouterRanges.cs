@@ -49,6 +49,9 @@ internal sealed class RouterRanges(RouterContext router)
                 break;
             case FloorsChanged changed:
                 router.Ranges.Update(changed.Floors);
+
+                // The new range may overlap it. If it is still wanted, the next new key says so.
+                _wanted = null;
                 break;
             default:
                 throw new UnreachableException($"{message.GetType().Name} is not a message for the router");

@@ -111,8 +111,12 @@ internal sealed class ClientTransactions(
 
     public void OnPrefetched(ClientTransaction prefetch)
     {
-        host.End(prefetch);
-        Admit(prefetch.Requests[0] with { IsPrefetched = true });
+        // The claim may have moved during the prefetch.
+        if (!TryRedirect(prefetch))
+        {
+            host.End(prefetch);
+            Admit(prefetch.Requests[0] with { IsPrefetched = true });
+        }
     }
 
     private bool TryQueue(TransactionRequest transaction)
