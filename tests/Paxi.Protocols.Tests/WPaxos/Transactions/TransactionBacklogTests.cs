@@ -31,11 +31,9 @@ public sealed class TransactionBacklogTests
     [ExtendedFact]
     public void A_backlog_on_a_shared_counter_drains_at_no_less_than_half_the_paced_rate()
     {
-        var paced = FinishWithSharedCounter(inFlight: 96);
+        var paced = FinishWithSharedCounter(inFlight: 48);
 
-        var atOnce = FinishWithSharedCounter(inFlight: 900);
-
-        Assert.InRange(atOnce, TimeSpan.Zero, 2 * paced);
+        Assert.All([96, 200, 900], count => Assert.InRange(FinishWithSharedCounter(count), TimeSpan.Zero, 2 * paced));
     }
 
     private static TimeSpan FinishWithSharedCounter(int inFlight)

@@ -58,8 +58,8 @@ internal sealed class ContendedObjects(RouterContext router)
     /// <summary>The number of objects that this replica claims.</summary>
     public int Count => _ownClaims.Count;
 
-    /// <summary>Whether this replica had more transactions than one group can take at the last tick.</summary>
-    public bool HasBacklog { get; set; }
+    /// <summary>Whether this replica had many transactions at the last tick.</summary>
+    public bool IsBusy { get; set; }
 
     /// <summary>How long an announcement is valid. A claim is announced four times in this period.</summary>
     private TimeSpan Validity => 2 * router.Options.ElectionTimeout;
@@ -117,7 +117,7 @@ internal sealed class ContendedObjects(RouterContext router)
             return false;
         }
 
-        return !HasBacklog && IsMuchShorter(OwnRoundTripTo(voters), _claimants[claimant].RoundTripTo(voters));
+        return !IsBusy && IsMuchShorter(OwnRoundTripTo(voters), _claimants[claimant].RoundTripTo(voters));
     }
 
     /// <summary>Whether that claimant would be chosen even if this replica claimed the object too.</summary>
@@ -231,8 +231,8 @@ internal sealed class ContendedObjects(RouterContext router)
         var measured = voters.WriteRoundTrip ?? TimeSpan.Zero;
         var announced = _claimants.GetValueOrDefault(router.Self)?.RoundTripTo(voters) ?? measured;
 
-        // A backlog lengthens the measured round trips. An idle replica would take the claim, and become as slow.
-        if (HasBacklog && announced > TimeSpan.Zero && measured > announced)
+        // Load lengthens the measured round trips. An idle replica would take the claim, and become as slow.
+        if (IsBusy && announced > TimeSpan.Zero && measured > announced)
         {
             return announced;
         }

@@ -26,6 +26,9 @@ internal sealed class ClientTransactions(
     /// <summary>More transactions than one group can take are a backlog, if some of them wait.</summary>
     private const int MinBacklog = 256;
 
+    /// <summary>More transactions than this can delay the round trips that the replica measures.</summary>
+    private const int MinBusy = 32;
+
     /// <summary>
     /// Transactions further back in the queue take no object in advance. Their phase 1 would delay the running group,
     /// and would steal the objects from another replica if the transactions moved there meanwhile. For the same
@@ -55,6 +58,8 @@ internal sealed class ClientTransactions(
     public int Queued => _queue.Count + _pacer.Count;
 
     public bool HasBacklog => Queued > 0 && _commands.Count > MinBacklog;
+
+    public bool IsBusy => Queued > 0 && _commands.Count > MinBusy;
 
     /// <summary>The group that has reserved the object, or is going to.</summary>
     public ClientTransaction? UserOf(ObjectKey key) => _queue.UserOf(key);

@@ -172,7 +172,7 @@ internal sealed class Coordinator : IAttemptHost
 
     public void OnTick()
     {
-        _router.Contended.HasBacklog = _clients.HasBacklog;
+        _router.Contended.IsBusy = _clients.IsBusy;
         _router.Contended.OnTick();
         _clients.OnTick();
         _recovery.OnTick();
