@@ -111,13 +111,15 @@ internal sealed class ContendedObjects(RouterContext router)
         var voters = router.VotersOf(key);
 
         // An idle replica gets the resends of slow transactions, and must not take their objects only to measure.
-        if (voters.WriteRoundTrip is null)
+        if (voters.WriteRoundTrip is not { } measured)
         {
             router.Probe.SendIfDue();
             return false;
         }
 
-        return !IsBusy && IsMuchShorter(OwnRoundTripTo(voters), _claimants[claimant].RoundTripTo(voters));
+        // What a busy replica announces protects its own claims, but must not win it further ones.
+        var own = OwnRoundTripTo(voters);
+        return IsMuchShorter(IsBusy && measured > own ? measured : own, _claimants[claimant].RoundTripTo(voters));
     }
 
     /// <summary>Whether that claimant would be chosen even if this replica claimed the object too.</summary>

@@ -48,10 +48,13 @@ internal sealed class RouterRanges(RouterContext router)
                 OnPromise(promise);
                 break;
             case FloorsChanged changed:
-                router.Ranges.Update(changed.Floors);
+                // The next new key shows whether a prefix is still wanted after an overlapping range was promised.
+                if (_wanted is { } prefix && Floors.Overlapping(prefix) != changed.Floors.Overlapping(prefix))
+                {
+                    _wanted = null;
+                }
 
-                // The new range may overlap it. If it is still wanted, the next new key says so.
-                _wanted = null;
+                router.Ranges.Update(changed.Floors);
                 break;
             default:
                 throw new UnreachableException($"{message.GetType().Name} is not a message for the router");
