@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Discovery;
@@ -33,8 +34,11 @@ internal sealed record LeaderMove(bool IsDone, string Text);
 /// </summary>
 internal static class AdminCalls
 {
-    private static readonly JsonSerializerOptions s_json =
-        new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
+    private static readonly JsonSerializerOptions s_json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        TypeInfoResolver = JsonTypeInfoResolver.Combine(StatusJson.Default, new DefaultJsonTypeInfoResolver()),
+    };
 
     public static AdminCall<NodeStatus> Status { get; } = new(
         "/status",

@@ -18,19 +18,13 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
 
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(3);
 
-    private static readonly JsonSerializerOptions Json = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        WriteIndented = true,
-        DefaultIgnoreCondition = JsonIgnoreCondition.Never,
-    };
-
     private readonly HealthProbe _probe = new(access);
 
     public static bool Serves(string segment) => segment is "status" or "health" or "metrics";
 
     /// <summary>The body of <c>/status</c>.</summary>
-    public static string Format(StatusReport report) => JsonSerializer.Serialize(NodeStatus.Of(report), Json);
+    public static string Format(StatusReport report) =>
+        JsonSerializer.Serialize(NodeStatus.Of(report), StatusJson.Default.NodeStatus);
 
     public Task HandleAsync(HttpContext context, RestPath path) =>
         path.Segment == "metrics" && Answers.IsGetOrHead(context.Request.Method)
