@@ -34,8 +34,7 @@ internal static class JournalDownload
             using var response = await http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
             await RequireSuccessAsync(response, timeout.Token);
             copy = JournalCopy.Create(IdentityOf(response, replica));
-            await using var body =
-                new BufferedStream(await response.Content.ReadAsStreamAsync(timeout.Token), 64 << 10);
+            using var body = new JournalStreamReader(await response.Content.ReadAsStreamAsync(timeout.Token));
             await FillAsync(copy.Store, body, timeout);
             (var complete, copy) = (copy, null);
             return complete;
@@ -81,23 +80,18 @@ internal static class JournalDownload
         string? Header(string name) => response.Headers.TryGetValues(name, out var values) ? values.First() : null;
     }
 
-    private static async Task FillAsync(IJournalStore copy, Stream body, CancellationTokenSource timeout)
+    private static async Task FillAsync(IJournalStore copy, JournalStreamReader body, CancellationTokenSource timeout)
     {
         for (var hasMore = true; hasMore;)
         {
-            var (records, bytes) = (new List<JournalWrite>(), 0L);
-            while (bytes < CommitBytes)
+            var records = new List<JournalWrite>();
+            var before = body.RecordBytes;
+
+            // The constant stands for the memory of the record itself, so that tiny records also fill a batch.
+            while (hasMore && body.RecordBytes - before + (64L * records.Count) < CommitBytes)
             {
                 timeout.CancelAfter(Timeout);
-                if (await JournalStream.ReadAsync(body, timeout.Token) is not { } record)
-                {
-                    hasMore = false;
-                    break;
-                }
-
-                records.Add(record);
-                // The constant stands for the memory of the record itself, so that tiny records also fill a batch.
-                bytes += 64 + record.Key.Length + record.Value.Length;
+                hasMore = await body.ReadAsync(records, timeout.Token);
             }
 
             var written =

@@ -36,13 +36,13 @@ internal static class ExportFile
         IAsyncEnumerable<ExportedKey> entries, long revision, Stream to, bool isSealed,
         Func<Task<BackupOrigin?>>? origin, BackupLimits? limits, CancellationToken cancellation)
     {
-        var file = new ExportWriter(to, revision, isSealed) { Limits = limits };
+        var file = new ExportWriter(to, revision, isSealed);
         await foreach (var entry in entries.WithCancellation(cancellation))
         {
             await file.AddAsync(entry.Key, entry.Value, entry.Lease, entry.CreateRevision, cancellation);
         }
 
-        return await file.EndAsync(origin is null ? null : await origin(), cancellation);
+        return await file.EndAsync(origin is null ? null : await origin(), limits, cancellation);
     }
 
     /// <summary>The newlines between content of that length and its checksum.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
@@ -7,6 +8,7 @@ using Paxi.Actors.Store;
 namespace Paxi.Node.Export;
 
 /// <summary>Writes the lines of an <see cref="ExportFile"/>, only by the stream's asynchronous methods.</summary>
+[SuppressMessage("Reliability", "CA1001", Justification = "The JSON writer holds only managed memory.")]
 internal sealed class ExportWriter
 {
     private const int FlushBytes = 256 << 10;
@@ -14,7 +16,11 @@ internal sealed class ExportWriter
     private static readonly JsonWriterOptions MinimalEscaping =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
+    private static readonly JsonEncodedText s_key = JsonEncodedText.Encode("key"u8, MinimalEscaping.Encoder);
+    private static readonly JsonEncodedText s_value = JsonEncodedText.Encode("value"u8, MinimalEscaping.Encoder);
+
     private readonly ArrayBufferWriter<byte> _unwritten = new();
+    private readonly Utf8JsonWriter _json;
     private readonly Stream _destination;
     private long _count;
     private long _leased;
@@ -24,15 +30,16 @@ internal sealed class ExportWriter
     public ExportWriter(Stream to, long revision, bool isSealed)
     {
         (_destination, Revision) = (to, revision);
-        AppendLine(json =>
+        _json = new Utf8JsonWriter(_unwritten, MinimalEscaping);
+        var json = BeginLine();
+        json.WriteNumber("paxi_export", ExportFile.Format);
+        json.WriteNumber("revision", revision);
+        if (isSealed)
         {
-            json.WriteNumber("paxi_export", ExportFile.Format);
-            json.WriteNumber("revision", revision);
-            if (isSealed)
-            {
-                json.WriteString("checksum", "sha256");
-            }
-        });
+            json.WriteString("checksum", "sha256");
+        }
+
+        EndLine();
     }
 
     public long Revision { get; }
@@ -43,8 +50,6 @@ internal sealed class ExportWriter
     /// <inheritdoc cref="HasWholeTransactions"/>
     public bool IsOneInstant { get; init; }
 
-    public BackupLimits? Limits { get; init; }
-
     public Task AddAsync(string key, ReadOnlyMemory<byte> value, SavedLease lease, CancellationToken cancellation) =>
         AddAsync(key, value, lease, createRevision: 0, cancellation);
 
@@ -52,66 +57,68 @@ internal sealed class ExportWriter
     public Task AddAsync(
         string key, ReadOnlyMemory<byte> value, SavedLease lease, long createRevision, CancellationToken cancellation)
     {
-        AppendLine(json =>
+        var json = BeginLine();
+
+        // Tools such as jq would silently replace the unpaired surrogates of a binary key.
+        if (KeyEncoding.IsBinary(key))
         {
-            // Tools such as jq would silently replace the unpaired surrogates of a binary key.
-            if (KeyEncoding.IsBinary(key))
-            {
-                json.WriteBase64String("key_base64", KeyEncoding.GetBytes(key));
-            }
-            else
-            {
-                json.WriteString("key", key);
-            }
+            json.WriteBase64String("key_base64", KeyEncoding.GetBytes(key));
+        }
+        else
+        {
+            json.WriteString(s_key, key);
+        }
 
-            if (Utf8.IsValid(value.Span))
-            {
-                json.WriteString("value", value.Span);
-            }
-            else
-            {
-                json.WriteBase64String("value_base64", value.Span);
-            }
+        if (Utf8.IsValid(value.Span))
+        {
+            json.WriteString(s_value, value.Span);
+        }
+        else
+        {
+            json.WriteBase64String("value_base64", value.Span);
+        }
 
-            if (lease.Id != 0)
-            {
-                json.WriteString("lease", $"{lease.Id:x}");
-            }
+        if (lease.Id != 0)
+        {
+            json.WriteString("lease", $"{lease.Id:x}");
+            _leased++;
+            _withoutTimeToLive += new ExportedKey(key, [], lease).LacksTimeToLive ? 1 : 0;
+        }
 
-            if (lease.TimeToLive > TimeSpan.Zero)
-            {
-                json.WriteNumber("ttl", (long)Math.Ceiling(lease.TimeToLive.TotalSeconds));
-            }
+        if (lease.TimeToLive > TimeSpan.Zero)
+        {
+            json.WriteNumber("ttl", (long)Math.Ceiling(lease.TimeToLive.TotalSeconds));
+        }
 
-            if (createRevision > 0 && ExportedKey.IsQueueKey(key, lease.Id))
-            {
-                json.WriteNumber(ExportFile.CreateRevision, createRevision);
-            }
-        });
-        (_count, _leased) = (_count + 1, _leased + (lease.Id == 0 ? 0 : 1));
-        _withoutTimeToLive += new ExportedKey(key, [], lease).LacksTimeToLive ? 1 : 0;
+        if (createRevision > 0 && ExportedKey.IsQueueKey(key, lease.Id))
+        {
+            json.WriteNumber(ExportFile.CreateRevision, createRevision);
+        }
+
+        EndLine();
+        _count++;
         return _unwritten.WrittenCount < FlushBytes ? Task.CompletedTask : WriteAsync(cancellation);
     }
 
-    public async Task<ExportSummary> EndAsync(BackupOrigin? origin, CancellationToken cancellation)
+    public async Task<ExportSummary> EndAsync(
+        BackupOrigin? origin, BackupLimits? limits, CancellationToken cancellation)
     {
-        AppendLine(json =>
+        var json = BeginLine();
+        json.WriteBoolean("end", true);
+        json.WriteNumber("count", _count);
+        if (HasWholeTransactions)
         {
-            json.WriteBoolean("end", true);
-            json.WriteNumber("count", _count);
-            if (HasWholeTransactions)
-            {
-                json.WriteBoolean(ExportFile.WholeTransactions, true);
-            }
+            json.WriteBoolean(ExportFile.WholeTransactions, true);
+        }
 
-            if (IsOneInstant)
-            {
-                json.WriteBoolean(ExportFile.OneInstant, true);
-            }
+        if (IsOneInstant)
+        {
+            json.WriteBoolean(ExportFile.OneInstant, true);
+        }
 
-            origin?.Write(json);
-            Limits?.Write(json);
-        });
+        origin?.Write(json);
+        limits?.Write(json);
+        EndLine();
         await WriteAsync(cancellation);
         await _destination.FlushAsync(cancellation);
         return new ExportSummary(Revision, _count, _leased)
@@ -130,15 +137,17 @@ internal sealed class ExportWriter
         _unwritten.ResetWrittenCount();
     }
 
-    private void AppendLine(Action<Utf8JsonWriter> members)
+    private Utf8JsonWriter BeginLine()
     {
-        using (var json = new Utf8JsonWriter(_unwritten, MinimalEscaping))
-        {
-            json.WriteStartObject();
-            members(json);
-            json.WriteEndObject();
-        }
+        _json.Reset();
+        _json.WriteStartObject();
+        return _json;
+    }
 
+    private void EndLine()
+    {
+        _json.WriteEndObject();
+        _json.Flush();
         _unwritten.Write("\n"u8);
     }
 }

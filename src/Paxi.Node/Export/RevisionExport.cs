@@ -26,7 +26,8 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
     private LeaseLookup? _leases;
     private QueueLookup? _queues;
 
-    public BackupLimits? Limits { get; init; }
+    /// <summary>Only the last line needs them, so they may be read while the keys are copied.</summary>
+    public Task<BackupLimits?> Limits { get; init; } = Task.FromResult<BackupLimits?>(null);
 
     /// <exception cref="PaxiException">A page was not read; what was written has no last line.</exception>
     public async Task<ExportSummary> WriteAsync(Scan scan, CancellationToken cancellation)
@@ -43,7 +44,7 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
             await ScanAsync(remaining, problem, cancellation);
         }
 
-        return await _file!.EndAsync(origin: null, cancellation);
+        return await _file!.EndAsync(origin: null, await Limits, cancellation);
     }
 
     private static PaxiFailedException Failed(string error) => new(Replies.Failed(error));
@@ -127,7 +128,7 @@ internal sealed class RevisionExport(IPaxiClient client, RangeSnapshotSource sna
     private async Task AddAsync(
         long revision, IReadOnlyList<RangeSnapshotEntry> entries, CancellationToken cancellation)
     {
-        _file ??= new ExportWriter(to, revision, isSealed) { Limits = Limits };
+        _file ??= new ExportWriter(to, revision, isSealed);
         var createRevisions = await _queues!.FindAsync(entries, revision);
         foreach (var (entry, lease, created) in entries.Zip(await _leases!.FindAsync(entries), createRevisions))
         {

@@ -30,7 +30,7 @@ public sealed class KeyTextTests
         using var file = new MemoryStream();
         var export = new ExportWriter(file, 1, isSealed: false);
         Assert.True(export.AddAsync(key, default, default, default).IsCompletedSuccessfully);
-        Assert.True(export.EndAsync(origin: null, default).IsCompletedSuccessfully);
+        Assert.True(export.EndAsync(origin: null, limits: null, default).IsCompletedSuccessfully);
         Assert.Equal(key, new ExportReader(file).Entries().Single().Key);
     });
 

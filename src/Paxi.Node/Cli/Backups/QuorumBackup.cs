@@ -66,12 +66,10 @@ internal sealed class QuorumBackup(
     {
         var perKey = await ClusterKeys.OpenPerKeyAsync(call, cluster, Range, cancellation);
         _hasQuorum = perKey is null;
-        _limits = target.IsSealed
-            ? await ClusterLimits.ReadAsync(call, cluster, hasHistory: perKey is null, cancellation)
-            : null;
+        var limits = ReadLimitsAsync(hasHistory: perKey is null);
         if (perKey is null)
         {
-            return await SaveRevisionAsync();
+            return await SaveRevisionAsync(limits);
         }
 
         // Scans of single keys exist only without a total order.
@@ -80,16 +78,21 @@ internal sealed class QuorumBackup(
             _protocol = await ClusterProtocol.WithoutOrderAsync(call, cluster, cancellation);
         }
 
+        // Following the voters may close the connections over which the limits are read.
+        _limits = await limits;
         await cluster.FollowVotersAsync(cancellation);
         return Consistency == BackupConsistency.PerKey ? await SaveEachKeyAsync(perKey) : await SaveTransactionsAsync();
     }
 
-    private Task<ExportSummary> SaveRevisionAsync()
+    private async Task<BackupLimits?> ReadLimitsAsync(bool hasHistory) =>
+        target.IsSealed ? await ClusterLimits.ReadAsync(call, cluster, hasHistory, cancellation) : null;
+
+    private Task<ExportSummary> SaveRevisionAsync(Task<BackupLimits?> limits)
     {
         var snapshots = new RangeSnapshotDownload(cluster, call.Client, First);
         var scan = new Scan(Range) { Timeout = call.Timeout };
         return target.WriteAsync(
-            file => new RevisionExport(call.Client, snapshots.ReadAsync, file, target.IsSealed) { Limits = _limits }
+            file => new RevisionExport(call.Client, snapshots.ReadAsync, file, target.IsSealed) { Limits = limits }
                 .WriteAsync(scan, cancellation),
             cancellation);
     }
@@ -125,24 +128,28 @@ internal sealed class QuorumBackup(
                 {
                     HasWholeTransactions = true,
                     IsOneInstant = download.WhyNoInstant is null,
-                    Limits = _limits,
                 };
+
+                // The floors must be read after the copy, but need not wait until it is sorted and written.
+                var floors = ReadFloorsAsync();
                 var highest = await download.WriteAsync(writer, Range, cancellation);
-                return await writer.EndAsync(await OriginAsync(highest), cancellation);
+                return await writer.EndAsync(await OriginAsync(floors, highest), _limits, cancellation);
             },
             cancellation);
     }
 
     private Task<ExportSummary> SaveEachKeyAsync(PerKeyReader keys) => target.WriteAsync(
         file => ExportFile.WriteAsync(
-            keys.ReadAsync(cancellation), revision: 0, file, target.IsSealed, () => OriginAsync(keys.HighestRevision),
-            _limits, cancellation),
+            keys.ReadAsync(cancellation), revision: 0, file, target.IsSealed,
+            () => OriginAsync(ReadFloorsAsync(), keys.HighestRevision), _limits, cancellation),
         cancellation);
 
+    private Task<ClusterFloors> ReadFloorsAsync() => ClusterFloors.ReadAnyAsync(cluster, cancellation);
+
     /// <param name="revision">The highest revision of a saved key.</param>
-    private async Task<BackupOrigin?> OriginAsync(long revision)
+    private async Task<BackupOrigin?> OriginAsync(Task<ClusterFloors> reading, long revision)
     {
-        var floors = await ClusterFloors.ReadAnyAsync(cluster, cancellation);
+        var floors = await reading;
 
         // The floors may be ahead of the clock, and the saved keys need not show that.
         return floors.Newest is null && _protocol.HasFloors

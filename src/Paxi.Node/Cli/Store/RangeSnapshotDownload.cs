@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Paxi.Actors;
 using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
@@ -40,7 +41,7 @@ internal sealed class RangeSnapshotDownload(IClusterAccess cluster, IPaxiClient 
         var (id, response, revision) = await OpenAsync(http, target, cancellation);
         using (response)
         {
-            await using var body = new BufferedStream(await response.Content.ReadAsStreamAsync(cancellation), 64 << 10);
+            using var body = new JournalStreamReader(await response.Content.ReadAsStreamAsync(cancellation));
             for (var hasMore = true; hasMore;)
             {
                 (var page, hasMore) = await ReadPageAsync(id, body, revision, cancellation);
@@ -61,26 +62,22 @@ internal sealed class RangeSnapshotDownload(IClusterAccess cluster, IPaxiClient 
         && problem is IOException or HttpRequestException or DeniedException or OperationCanceledException;
 
     private static async Task<(RangeSnapshotPage Page, bool HasMore)> ReadPageAsync(
-        ReplicaId id, Stream body, long revision, CancellationToken cancellation)
+        ReplicaId id, JournalStreamReader body, long revision, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(RangeSnapshotReader.PageTimeout);
-        var (entries, isInOrder) = (new List<RangeSnapshotEntry>(), true);
         try
         {
-            for (var bytes = 0; bytes < PageBytes;)
+            var records = new List<JournalWrite>();
+            var hasMore = true;
+            for (var until = body.RecordBytes + PageBytes; hasMore && body.RecordBytes < until;)
             {
-                if (await JournalStream.ReadAsync(body, timeout.Token) is not { } record)
-                {
-                    return (new RangeSnapshotPage(revision, entries, isInOrder), false);
-                }
-
-                entries.Add(RangeSnapshotEndpoint.EntryOf(record));
-                isInOrder &= record.Table == 0;
-                bytes += record.Key.Length + record.Value.Length;
+                hasMore = await body.ReadAsync(records, timeout.Token);
             }
 
-            return (new RangeSnapshotPage(revision, entries, isInOrder), true);
+            var isInOrder = records.TrueForAll(static record => record.Table == 0);
+            var page = new RangeSnapshotPage(revision, records.ConvertAll(RangeSnapshotEndpoint.EntryOf), isInOrder);
+            return (page, hasMore);
         }
         catch (Exception problem) when (IsOfTheReplica(problem, cancellation))
         {
