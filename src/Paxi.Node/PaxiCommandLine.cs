@@ -133,11 +133,13 @@ internal static class PaxiCommandLine
             QuotaSubcommand.Create(context), PlacementSubcommand.Create(context), UpgradeSubcommand.Create(context),
         ]);
 
-    /// <summary>Scripts run the store's subcommands often, and creating the others loads every protocol.</summary>
-    private static RootCommand CreateFor(IReadOnlyList<string> arguments, CliContext context) =>
-        arguments is [var name, ..] && StoreSubcommands.Has(name)
-            ? Create(context, StoreSubcommands.Create(context))
-            : Create(context);
+    /// <summary>Scripts run these subcommands often, and creating the others loads every protocol.</summary>
+    private static RootCommand CreateFor(IReadOnlyList<string> arguments, CliContext context) => arguments switch
+    {
+        [var name, ..] when StoreSubcommands.Has(name) => Create(context, StoreSubcommands.Create(context)),
+        ["backup", ..] => Create(context, [BackupSubcommands.Backup(context)]),
+        _ => Create(context),
+    };
 
     private static RootCommand Create(CliContext context, IEnumerable<Subcommand> subcommands)
     {

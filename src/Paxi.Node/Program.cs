@@ -12,9 +12,9 @@ if (RawArguments.WereReplaced(args))
 
 SocketDefaults.Prefer();
 RocksDbLibrary.IgnoreCurrentDirectory();
-if (args is [var subcommand, ..] && StoreSubcommands.Has(subcommand))
+if (args is [var subcommand, ..])
 {
-    ClientWarmUp.Start();
+    ClientWarmUp.StartFor(subcommand);
 }
 
 return await PaxiCommandLine.RunAsync(args, CliContext.OfProcess());

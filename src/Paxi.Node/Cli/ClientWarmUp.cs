@@ -13,6 +13,8 @@ namespace Paxi.Node.Cli;
 /// </summary>
 internal static class ClientWarmUp
 {
+    private const string DynamicCodeSwitch = "System.Runtime.CompilerServices.RuntimeFeature.IsDynamicCodeSupported";
+
     private const string LocalSystem = """
         akka.actor.provider = local
         akka.coordinated-shutdown.run-by-clr-shutdown-hook = off
@@ -20,9 +22,17 @@ internal static class ClientWarmUp
         """;
 
     /// <summary>Nothing waits for the work. A failure is ignored, because the command does not depend on it.</summary>
-    public static void Start()
+    public static void StartFor(string subcommand)
     {
-        if (Environment.ProcessorCount > 1)
+        var isOnlyClient = StoreSubcommands.Has(subcommand);
+        if (isOnlyClient)
+        {
+            // Akka compiles regular expressions and lambdas that a client hardly uses, so interpreting them is faster.
+            // A subcommand that may open a journal must keep dynamic code, because the RocksDB binding needs it.
+            AppContext.SetSwitch(DynamicCodeSwitch, isEnabled: false);
+        }
+
+        if ((isOnlyClient || subcommand == "backup") && Environment.ProcessorCount > 1)
         {
             _ = Task.Factory.StartNew(
                 Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
