@@ -29,12 +29,16 @@ internal sealed class ReceiptForgetting(ReplicaContext context, WPaxosOptions op
     private readonly int _self = context.Quorums.IndexOf(context.Self);
     private readonly VoteSet _everyone = VoteSet.All(context.Members.Length);
     private readonly Dictionary<long, CoverageRound> _open = [];
+    private readonly QueryWindows _windows = new(context.Members.Length, options.ElectionTimeout);
 
     /// <summary>The receipts that the current pass has yet to ask about, by the members to ask.</summary>
     private readonly OrderedDictionary<VoteSet, Queue<HeldReceipt>> _due = [];
 
     private TimeSpan _nextPassAt;
     private long _lastRound;
+
+    /// <summary>The time of the last step.</summary>
+    private TimeSpan _now;
 
     public long[][]? PlanDrops(IReadOnlyList<Place> places)
     {
@@ -65,6 +69,7 @@ internal sealed class ReceiptForgetting(ReplicaContext context, WPaxosOptions op
             return;
         }
 
+        _now = now;
         if (_due.Count == 0 && now >= _nextPassAt)
         {
             _nextPassAt = now + options.ElectionTimeout;
@@ -75,10 +80,12 @@ internal sealed class ReceiptForgetting(ReplicaContext context, WPaxosOptions op
         {
             var (members, queue) = _due.GetAt(0);
             left -= Ask(members, queue, left);
-            if (queue.Count == 0)
+            if (queue.Count > 0)
             {
-                _due.RemoveAt(0);
+                return;
             }
+
+            _due.RemoveAt(0);
         }
     }
 
@@ -90,8 +97,14 @@ internal sealed class ReceiptForgetting(ReplicaContext context, WPaxosOptions op
             return false;
         }
 
-        if (_open.GetValueOrDefault(known.Round) is { } round
-            && context.Quorums.IndexOf(known.From) is >= 0 and var member)
+        var member = context.Quorums.IndexOf(known.From);
+        if (member < 0)
+        {
+            return true;
+        }
+
+        _windows.OnAnswer(member, known.Round);
+        if (_open.GetValueOrDefault(known.Round) is { } round)
         {
             round.Record(member, known.Slots);
             receipts.Release(round.TakeUnneeded(context.KeyQuorums, _self));
@@ -136,12 +149,34 @@ internal sealed class ReceiptForgetting(ReplicaContext context, WPaxosOptions op
 
     private VoteSet SmallQuorumOf(KeyGroup group) => group.Quorums.SmallestPhase2(_self).With(_self);
 
+    /// <summary>
+    /// The members to ask now. If one of the wanted members is behind with its answers, all others replace it. The set
+    /// is empty if their answers would not be enough.
+    /// </summary>
+    private VoteSet ChooseTargets(VoteSet wanted)
+    {
+        var open = _windows.FindOpen(_now);
+        if (wanted.Except(open).IsEmpty)
+        {
+            return wanted;
+        }
+
+        var hasQuorum = context.KeyQuorums.Groups.Any(group => group.Quorums.IsPhase2Quorum(open));
+        return hasQuorum && open.Contains(_self) ? open : VoteSet.Empty;
+    }
+
     /// <summary>Asks about the first receipts of the queue, and returns the number of queries.</summary>
-    private int Ask(VoteSet members, Queue<HeldReceipt> queue, int maxQueries)
+    private int Ask(VoteSet wanted, Queue<HeldReceipt> queue, int maxQueries)
     {
         var count = 0;
         for (; count < maxQueries && queue.Count > 0; count++)
         {
+            var members = ChooseTargets(wanted);
+            if (members.IsEmpty)
+            {
+                break;
+            }
+
             var round = new CoverageRound(members);
             while (queue.TryPeek(out var next) && round.HasRoom(next.Receipt, PlacesPerQuery, BytesPerQuery))
             {
@@ -153,6 +188,7 @@ internal sealed class ReceiptForgetting(ReplicaContext context, WPaxosOptions op
             var query = new CoverageQuery(context.Self, _start, _lastRound, round.Places);
             foreach (var member in members)
             {
+                _windows.OnSent(member, _lastRound, _now);
                 context.Links.Send(context.Members[member], query);
             }
         }
