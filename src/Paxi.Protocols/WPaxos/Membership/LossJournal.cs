@@ -38,16 +38,15 @@ internal sealed class LossJournal
     private readonly VoteReplay _replay;
     private readonly List<JournalWrite> _writes = [];
 
-    /// <summary>
-    /// The next object with votes, by the length of its name, because votes are sorted by that first.
-    /// </summary>
-    private readonly Dictionary<int, ObjectKey?> _nextVoted = [];
+    /// <summary>The objects with votes, in ascending order. Few objects have any, so this saves most seeks.</summary>
+    private readonly List<ObjectKey> _voted;
 
     private long _bytes;
 
-    private LossJournal(ReplicaContext context, ZoneLoss loss, ExecutedLogFold durable)
+    private LossJournal(ReplicaContext context, ZoneLoss loss, StoredObjects stored)
     {
-        (_durable, _states) = (durable, VoteReplay.CreateStates(context));
+        (_durable, _voted) = stored;
+        _states = VoteReplay.CreateStates(context);
         (_store, _loss, _replay) = (context.Store, loss, new VoteReplay(_states));
     }
 
@@ -67,10 +66,12 @@ internal sealed class LossJournal
                 return [.. WPaxosJournal.EraseAll(store), CommitJournal.DeleteAll, Progress(loss, next: null)];
             }
 
-            // A batch changes only objects before the next one, so the fold remains valid for all later batches.
+            // A batch changes only objects before the next one, so what was read remains valid for later batches.
             var own = context();
-            var durable = (ExecutedLogFold)(own.JournalCache!.Value ??= new ExecutedLogFold(context(), next));
-            return new LossJournal(own, loss, durable).RewriteFrom(next);
+            var stored = (StoredObjects)(own.JournalCache!.Value ??= new StoredObjects(
+                new ExecutedLogFold(context(), next),
+                [.. WPaxosJournal.ReadVotes(store).Select(static vote => vote.Place.Object).Distinct().Order()]));
+            return new LossJournal(own, loss, stored).RewriteFrom(next);
         }
         catch (WireFormatException damage)
         {
@@ -161,23 +162,27 @@ internal sealed class LossJournal
             : default;
     }
 
-    /// <summary>Merges the checkpoints with the promises, because an object with votes always has a promise.</summary>
+    /// <summary>Merges the checkpoints with the objects that have votes.</summary>
     private IEnumerable<(ObjectKey Key, (Place, ReadOnlyMemory<byte>)? Checkpoint)> ObjectsFrom(ObjectKey first)
     {
-        using var promises = WPaxosJournal.ReadPromises(_store, first).GetEnumerator();
-        using var states = _durable.ReadStates(first).GetEnumerator();
-        var (hasPromise, hasState) = (promises.MoveNext(), states.MoveNext());
-        while (hasPromise || hasState)
+        var found = _voted.BinarySearch(first);
+        var next = found < 0 ? ~found : found;
+        foreach (var stored in _durable.ReadStates(first))
         {
-            var order = (hasPromise, hasState) switch
+            for (; next < _voted.Count && _voted[next] <= stored.Place.Object; next++)
             {
-                (_, false) => -1,
-                (false, _) => 1,
-                _ => promises.Current.Object.CompareTo(states.Current.Place.Object),
-            };
-            yield return order < 0 ? (promises.Current.Object, null) : (states.Current.Place.Object, states.Current);
-            hasPromise = order <= 0 ? promises.MoveNext() : hasPromise;
-            hasState = order >= 0 ? states.MoveNext() : hasState;
+                if (_voted[next] != stored.Place.Object)
+                {
+                    yield return (_voted[next], null);
+                }
+            }
+
+            yield return (stored.Place.Object, stored);
+        }
+
+        for (; next < _voted.Count; next++)
+        {
+            yield return (_voted[next], null);
         }
     }
 
@@ -188,7 +193,7 @@ internal sealed class LossJournal
             _replay.Restore(place, state);
         }
 
-        foreach (var (_, vote) in HasVotes(key) ? WPaxosJournal.ReadVotes(_store, key) : [])
+        foreach (var (_, vote) in _voted.BinarySearch(key) >= 0 ? WPaxosJournal.ReadVotes(_store, key) : [])
         {
             _replay.TryExecute(vote, IsCommitted);
             _writes.Add(WPaxosJournal.DeleteVote(key, vote.Place.Slot));
@@ -230,18 +235,7 @@ internal sealed class LossJournal
         _bytes += checkpoint.Value.Length;
     }
 
-    /// <summary>
-    /// Avoids a disk seek for each object. Few objects have votes, and requests wait for the rewrite.
-    /// </summary>
-    private bool HasVotes(ObjectKey key)
-    {
-        if (!_nextVoted.TryGetValue(key.Length, out var next) || next < key)
-        {
-            _nextVoted[key.Length] = next = WPaxosJournal.FindVoted(_store, key);
-        }
-
-        return next == key;
-    }
-
     private bool IsCommitted(TransactionId id) => _replay.Committed.Contains(id) || CommitJournal.Contains(_store, id);
+
+    private sealed record StoredObjects(ExecutedLogFold Durable, List<ObjectKey> Voted);
 }

@@ -216,6 +216,24 @@ public sealed class AcceptLossPartTests : IDisposable
         AssertNoReceiptRemains();
     }
 
+    /// <summary>A key that is created in a range has neither a promise nor a checkpoint at first.</summary>
+    [Theory]
+    [InlineData("east/a")]
+    [InlineData("east/z")]
+    public void A_key_that_has_only_a_vote_is_restored(string key)
+    {
+        Zones.Put(3, "east/k", "old");
+        Zones.Advance(1);
+        Zones.Lose();
+        Store(WPaxosJournal.Vote(new Proposal(PlaceOf(key, 1), Batch.NoOp)));
+
+        Assert.Null(Zones.Remove());
+        Zones.Advance(1);
+
+        var store = Zones.Cluster.Node(LossCluster.Driver).Store;
+        Assert.Equal(1, WPaxosJournal.FindState(store, new ObjectKey(key))?.Place.Slot);
+    }
+
     private static Place PlaceOf(string key, long slot) => new(new ObjectKey(key), s_ballot, slot);
 
     private static Transact WriteAll(string value) =>

@@ -37,6 +37,22 @@ public sealed class RangeTests
     }
 
     [Fact]
+    public void A_load_in_a_range_stores_no_promises_and_reuses_its_owner_actors()
+    {
+        using var cluster = new ThreeRegionCluster($"{Home}\nowners.max-active = 1024");
+        cluster.Do(California, Write(NewKey("ca/")));
+        for (var step = 0; step < 10; step++)
+        {
+            var load = new Transact([.. Enumerable.Range(0, 40).Select(_ => Write(NewKey("ca/")))]);
+            Assert.Equal(1, Rounds(cluster, California, load));
+        }
+
+        Assert.Equal(400, cluster.Count(California, "created-in-ranges"));
+        Assert.InRange(cluster.Count(California, "active"), 1, 1024 / 16);
+        Assert.Equal(1, cluster.Simulated.Node("1.1").Disk.Count(WPaxosJournal.PromiseTable));
+    }
+
+    [Fact]
     public void A_new_lock_needs_no_phase_1()
     {
         using var cluster = new ThreeRegionCluster(Home);

@@ -42,6 +42,33 @@ public sealed class VoteLogTests() : RoleSpec("acceptor", protocol: WPaxosProtoc
         Assert.Equal((0, 0), (Node.Disk.Count(JournalLogs.VoteLogTable), Node.Disk.Count(WPaxosJournal.VoteTable)));
     }
 
+    [Theory]
+    [InlineData(Small)]
+    [InlineData(Large)]
+    public void The_vote_that_creates_a_key_in_a_range_stands_for_its_promise(int bytes)
+    {
+        Receive(new PrepareRange(Second, new RangeBallot(s_key, Ballot(5, Second))));
+        Vote(counter: 5, bytes);
+        Assert.Equal(0, Node.Disk.Count(WPaxosJournal.PromiseTable));
+
+        CrashAndStart();
+        Receive(new Accepts(Third, 1, 1, [new Proposal(new Place(s_key, Ballot(4, Third), 2), Batch("late"))], []));
+        Receive(new PrepareRange(Third, new RangeBallot(s_key, Ballot(6, Third))));
+        Advance(5);
+
+        Assert.Equal(Ballot(5, Second), Assert.Single(Assert.Single(Sent<Accepted>()).Refused).Promised);
+        Assert.True(Assert.Single(Sent<RangePromise>()).Existing.MayContain(s_key));
+    }
+
+    [Fact]
+    public void A_vote_above_the_floor_has_a_promise_of_its_own()
+    {
+        Receive(new PrepareRange(Second, new RangeBallot(s_key, Ballot(5, Second))));
+        Vote(counter: 6, Small);
+
+        Assert.Equal((s_key, Ballot(6, Second)), Assert.Single(WPaxosJournal.ReadPromises(Node.Store)));
+    }
+
     private void Vote(uint counter, int bytes)
     {
         var proposal = new Proposal(new Place(s_key, Ballot(counter, Second), 1), Batch(new string('v', bytes)));

@@ -154,7 +154,12 @@ internal sealed class ObjectVoter(
             return true;
         }
 
-        if (place.Ballot > row.Ballot || !row.IsPromised)
+        if (row is { Ballot.IsZero: true, Last: 0 } && state.Floors.Of(place.Object).Ballot == place.Ballot)
+        {
+            // The range's promise is already stored, so a new key needs no record of its own (RangeMessages.cs).
+            state.RaiseBallot(ref row, place.Object, place.Ballot);
+        }
+        else if (place.Ballot > row.Ballot || !row.IsPromised)
         {
             writes.Add(state.Promise(ref row, place.Object, place.Ballot));
         }

@@ -299,8 +299,9 @@ internal struct AcceptorRow
     private ulong _decided;
 
     /// <summary>
-    /// The highest ballot that was promised, or seen in a decision or a read. No lower ballot gets a vote or a promise.
-    /// A ballot that was only seen is not stored, because no phase 1 has counted on it.
+    /// The highest ballot that was promised, or seen in a decision, a read or the vote that creates a key in a range.
+    /// No lower ballot gets a vote or a promise. A ballot that was only seen has no record of its own, because no phase
+    /// 1 of this object has counted on it.
     /// </summary>
     public readonly Ballot Ballot => Ballot.FromPacked(_ballot);
 

@@ -43,6 +43,8 @@ namespace Paxi.Protocols.WPaxos;
 //
 // - The holder proposes only once for a slot in b, because its router has a ballot for k from then on. After a restart,
 //   its own acceptor still has the floor b, so by rule 3 the replica chooses a higher ballot.
+// - The vote that creates k in the floor's ballot is stored without a promise for k. After a restart, the row comes
+//   from that vote, or from the durable state that has replaced it. Both have a ballot of at least b.
 // - A higher ballot takes k from the holder as from any owner, because its phase-1 quorum intersects every phase-2
 //   quorum of b. This needs no message from the holder, so a range does not delay the new keys of other replicas.
 // - The log of an erased key starts again in a new epoch, which receives no messages from older epochs. The members of

@@ -143,7 +143,7 @@ internal sealed class AcceptorStorage(
 
             if (place.Ballot > row.Ballot)
             {
-                row.Promise(place.Ballot);
+                row.See(place.Ballot);
             }
 
             table.Put(ref row, proposal, isLogged: false);

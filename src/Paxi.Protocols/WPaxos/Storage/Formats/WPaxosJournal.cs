@@ -106,10 +106,9 @@ internal static class WPaxosJournal
     }
 
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
-    public static IEnumerable<(ObjectKey Object, Ballot Ballot)> ReadPromises(
-        IJournalStore store, ObjectKey first = default)
+    public static IEnumerable<(ObjectKey Object, Ballot Ballot)> ReadPromises(IJournalStore store)
     {
-        foreach (var (key, value) in store.Read(PromiseTable, first.Bytes))
+        foreach (var (key, value) in store.Read(PromiseTable))
         {
             if (value.Length != NumberBytes)
             {
@@ -154,13 +153,6 @@ internal static class WPaxosJournal
                     $"the vote for slot {slot} of object {name} in the journal is for another place");
         }
     }
-
-    /// <summary>
-    /// The first object with votes at or after this one, among names of the same length; null if none.
-    /// </summary>
-    public static ObjectKey? FindVoted(IJournalStore store, ObjectKey first) =>
-        store.Read(VoteTable, VoteKey(first, 0)).FirstOrDefault().Key is { } key
-            && ParseVoteKey(key).Name is var name && name.Length == first.Length ? name : null;
 
     /// <summary>Reads the checkpoints, in the format of <see cref="WPaxosWire.WriteWithHeader"/>.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>

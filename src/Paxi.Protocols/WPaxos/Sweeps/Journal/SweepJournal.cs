@@ -153,9 +153,10 @@ internal static class SweepJournal
         ];
     }
 
-    /// <summary>An object with votes always has a promise.</summary>
+    /// <summary>A key that was created in a range may have a vote and no promise.</summary>
     private static IEnumerable<ObjectKey> StoredKeys(IJournalStore store) =>
         WPaxosJournal.ReadPromises(store).Select(static promise => promise.Object)
+            .Concat(WPaxosJournal.ReadVotes(store).Select(static vote => vote.Place.Object))
             .Concat(WPaxosJournal.ReadDurableSlots(store).Select(static place => place.Object));
 
     private static JournalWrite[] MarkApplied(long swept) =>

@@ -133,8 +133,8 @@ internal sealed class RunningAttempts(
     }
 
     /// <summary>
-    /// Reserves the following objects together with the next one, as long as all are owned here and free. Each request
-    /// waits in two mailboxes, so a large group at a busy replica would take seconds to ask for one after another.
+    /// Reserves the following objects together with the next one, as long as all are free and need no phase 1. Each
+    /// request waits in two mailboxes, so a large group at a busy replica would take seconds to ask for them in turn.
     /// </summary>
     private void ReserveOwnedRun(Transaction attempt)
     {
@@ -145,7 +145,7 @@ internal sealed class RunningAttempts(
         }
 
         foreach (var key in attempt.Objects.Skip(attempt.Reserved.Count + 1)
-            .TakeWhile(key => owners.Table[key].IsOwned && !reservations.IsReserved(key)))
+            .TakeWhile(key => !owners.NeedsPhase1(key) && !reservations.IsReserved(key)))
         {
             _ = reservations.TryAcquire(key, attempt);
             attempt.Requested.Add(key, null);
@@ -155,7 +155,7 @@ internal sealed class RunningAttempts(
 
     private void AskOwner(Transaction attempt, ObjectKey key)
     {
-        if (!owners.Table[key].IsOwned && owners.Table.Find(key) is not { IsPreparing: true })
+        if (owners.NeedsPhase1(key) && owners.Table.Find(key) is not { IsPreparing: true })
         {
             attempt.SerialObjects++;
         }
@@ -187,7 +187,7 @@ internal sealed class RunningAttempts(
             return;
         }
 
-        ObjectKey[] unowned = [.. attempt.Objects.Skip(next).Where(key => !owners.Table[key].IsOwned)];
+        ObjectKey[] unowned = [.. attempt.Objects.Skip(next).Where(owners.NeedsPhase1)];
         if (routing.MayReserve(unowned))
         {
             attempt.ParallelObjects = unowned.Length;
