@@ -43,6 +43,18 @@ public sealed class ObjectAcceptorTests() : RoleSpec("acceptor", protocol: WPaxo
     }
 
     [Fact]
+    public void A_start_takes_the_durable_slots_from_the_learner()
+    {
+        Vote(1, "first");
+        Vote(2, "second");
+
+        CrashAndStart();
+        Tell(new StatesLoaded([new Place(s_key, Ballot(1, Second), 1)]));
+
+        Assert.Equal((1, 1, "2"), Promise(3));
+    }
+
+    [Fact]
     public void A_message_in_the_ballot_of_another_replica_is_refused_and_leaves_nothing()
     {
         var foreign = Make(Ballot(9, Third), 1, "foreign");

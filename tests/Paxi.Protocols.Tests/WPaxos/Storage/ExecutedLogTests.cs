@@ -26,6 +26,20 @@ public sealed class ExecutedLogTests() : RoleSpec("learner", protocol: WPaxosPro
     }
 
     [Fact]
+    public void A_start_reports_the_last_durable_slot_of_each_key_to_the_acceptor()
+    {
+        var first = FirstSlotOf("k");
+        var second = first with { Place = first.Place with { Slot = 2 } };
+        Tell(new ExecuteDecided([first, second], IsOwn: false));
+        Tell(new Cover(7, Second, [second.Place]));
+        Advance(5);
+
+        CrashAndStart();
+
+        Assert.Equal([second.Place], Assert.Single(Told<StatesLoaded>()).Places);
+    }
+
+    [Fact]
     public void A_cut_that_spans_a_sweep_keeps_the_list_of_erased_keys_while_their_slots_remain()
     {
         using var store = new MemoryJournalStore();

@@ -62,7 +62,8 @@ internal sealed class AcceptorActor : RoleActor
         context.CountTowardsQuota(() => table.UndecidedRowBytes);
     }
 
-    protected override void PreStart() => _storage.Load(RetainedTables.Take<RetainedAcceptor>(_context)?.VoteDeletions);
+    protected override void PreStart() =>
+        _storage.Start(RetainedTables.Take<RetainedAcceptor>(_context)?.VoteDeletions);
 
     protected override void PostStop()
     {
@@ -71,11 +72,15 @@ internal sealed class AcceptorActor : RoleActor
             _storage.CutLog();
         }
 
-        RetainedTables.Keep(_context, new RetainedAcceptor(_state.Table, _reads.Leases, _reads.Rounds));
+        if (_storage.IsLoaded)
+        {
+            RetainedTables.Keep(_context, new RetainedAcceptor(_state.Table, _reads.Leases, _reads.Rounds));
+        }
     }
 
     protected override void OnReceive(object message)
     {
+        _storage.LoadBefore(message);
         Handle(message);
 
         // Several kinds of messages announce decisions. The catch-up sees them all, to detect one that was lost.

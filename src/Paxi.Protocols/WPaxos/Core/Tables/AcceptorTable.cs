@@ -61,7 +61,8 @@ internal sealed class AcceptorTable
     /// <summary>Records that an object without votes in memory has a durable state with this slot.</summary>
     public void Restore(Place durable)
     {
-        ref var row = ref Row(durable.Object);
+        // The slot is decided, so a new row does not pass through the undecided objects.
+        ref var row = ref _rows[_rows.GetOrAdd(durable.Object, out _)];
         if (durable.Ballot > row.Ballot)
         {
             row.See(durable.Ballot);

@@ -20,21 +20,35 @@ internal sealed class AcceptorStorage(
 
     public long PendingWrites { get; private set; }
 
-    /// <summary>
-    /// Fills the table from the journal, unless the previous epoch's acceptor has passed the table on in memory.
-    /// </summary>
+    /// <summary>Whether the table matches the journal. Until then, the acceptor must not use it.</summary>
+    public bool IsLoaded { get; private set; }
+
+    /// <summary>Continues with the previous epoch's table, if its acceptor has passed that on in memory.</summary>
     /// <param name="voteDeletions">What the journal lacks to match a table that was passed on; otherwise null.</param>
-    public void Load(List<JournalWrite>? voteDeletions)
+    public void Start(List<JournalWrite>? voteDeletions)
     {
         if (voteDeletions is null)
         {
             JournalLogs.RequireFoldedVotes(context.Store);
-            ReadJournal();
             return;
         }
 
+        IsLoaded = true;
         Persist(voteDeletions);
         undecided.TrackAll();
+    }
+
+    /// <summary>
+    /// Fills the table before the acceptor handles its first message. That is normally the learner's report, which
+    /// saves a second pass over all states. The roles may start in any order, so the acceptor does not wait for it.
+    /// </summary>
+    public void LoadBefore(object message)
+    {
+        if (!IsLoaded && message is not RolesStarted)
+        {
+            ReadJournal((message as StatesLoaded)?.Places ?? WPaxosJournal.ReadDurableSlots(context.Store));
+            IsLoaded = true;
+        }
     }
 
     public void Receive(IStorageMessage message)
@@ -43,6 +57,8 @@ internal sealed class AcceptorStorage(
         {
             case Checkpointed checkpointed:
                 OnCheckpointed(checkpointed.Places);
+                break;
+            case StatesLoaded:
                 break;
             case CutVoteLog:
                 CutLog();
@@ -114,9 +130,9 @@ internal sealed class AcceptorStorage(
         }
     }
 
-    private void ReadJournal()
+    private void ReadJournal(IEnumerable<Place> durableSlots)
     {
-        foreach (var place in WPaxosJournal.ReadDurableSlots(context.Store))
+        foreach (var place in durableSlots)
         {
             table.Restore(place);
         }

@@ -33,12 +33,13 @@ internal sealed class LearnerStorage
 
     public Checkpointer Checkpointer { get; }
 
-    /// <summary>Restores the durable states.</summary>
+    /// <summary>Restores the durable states, and reports their slots to the acceptor.</summary>
     /// <param name="onLoaded">Called after each checkpoint or slot, with the object that it has changed.</param>
     public void Load(Action<ObjectKey> onLoaded)
     {
         _countdowns.Load(_learner.Now);
         new StateLoader(_learner, _objects, _log, _results, onLoaded).Load();
+        _learner.Tell(WPaxosRoles.Acceptor, new StatesLoaded([.. _objects.Table.Places()]));
     }
 
     public void Start() => _results.Start();

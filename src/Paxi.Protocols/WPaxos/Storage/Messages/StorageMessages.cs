@@ -18,6 +18,11 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>A message about the journal, which a role passes to the part that writes its records.</summary>
 internal interface IStorageMessage;
 
+/// <summary>
+/// Learner → acceptor: the last slot of each durable state, as the learner has just read it from the journal.
+/// </summary>
+internal sealed record StatesLoaded(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded, IStorageMessage;
+
 /// <summary>Learner → acceptor: the checkpoints at these places are durable, so their votes may be deleted.</summary>
 internal sealed record Checkpointed(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded, IStorageMessage;
 
