@@ -1,8 +1,10 @@
 /// Sweeps of WPaxos with absent voters, as SweepMessages.cs describes them. Paxos itself is abstracted: a log is its
 /// last slot, and a round of a quorum is one step. A key has a value after an odd slot, and is dead after an even one.
+/// A sweep that deletes a range erases keys with values, at the slots that the driver has listed (DeleteMessages.cs).
 module sweeps {
   type Key = str
-  type Sweep = { id: int, epoch: int, keys: Set[Key], participants: Set[int] }
+  // `listed` has the slots at which a delete has listed its keys, and 0 for each key in a sweep of dead keys.
+  type Sweep = { id: int, epoch: int, keys: Set[Key], participants: Set[int], listed: Key -> int }
   type Voter = {
     epoch: int,
     voted: Key -> int,
@@ -83,6 +85,12 @@ module sweeps {
       s.change(Set(owner), v => { ...v, leased: slot }) else s
   }
 
+  /// Whether the quorum returns a value in a complete scan. A voter reports only the name of a frozen key.
+  pure def scansValue(s: State, q: Set[int], k: Key): bool = {
+    val isReported = s.serves(q, k)
+    isReported and q.forall(r => s.at(r).executed.get(k) % 2 == 1 and s.at(r).executed.get(k) == s.lastIn(q, k))
+  }
+
   pure def expire(s: State): State = s.change(VOTERS, v => { ...v, leased: -1 })
 
   // ---- The transaction
@@ -110,21 +118,32 @@ module sweeps {
 
   // ---- Sweeping
 
-  pure def begin(s: State, names: Set[Key], participants: Set[int]): State =
+  pure def beginAt(s: State, names: Set[Key], participants: Set[int], slots: Key -> int): State =
     if (participants.size() < 2) s else {
-      val listed = names.filter(k => participants.isQuorum(k))
-      val sweep = { id: s.attempts + 1, epoch: s.ended.length(), keys: listed, participants: participants }
+      val erasable = names.filter(k => participants.isQuorum(k))
+      val sweep =
+        { id: s.attempts + 1, epoch: s.ended.length(), keys: erasable, participants: participants, listed: slots }
       { ...s, attempts: sweep.id, running: s.running.union(Set(sweep)) }
     }
+
+  pure def begin(s: State, names: Set[Key], participants: Set[int]): State = s.beginAt(names, participants, EMPTY)
+
+  /// The driver lists its keys with values. The client's request to erase them may arrive after any delay.
+  pure def offer(s: State, driver: int, participants: Set[int]): State = {
+    val slots = s.at(driver).executed
+    if (s.at(driver).epoch < s.ended.length() or not(participants.contains(driver))) s
+    else s.beginAt(KEYS.filter(k => slots.get(k) % 2 == 1), participants, slots)
+  }
 
   /// All participants must have the same last slots.
   pure def freeze(s: State, w: Sweep, r: int): State = {
     val v = s.at(r)
     val earlier = w.participants.filter(p => s.at(p).seal == w.id)
     val isNeeded = w.keys.contains(HOME) and v.hasReceipt
-    val areDead = w.keys.forall(k => v.executed.get(k) % 2 == 0 and v.voted.get(k) == v.executed.get(k)
+    val areErasable = w.keys.forall(k => v.voted.get(k) == v.executed.get(k)
+      and (if (w.listed.get(k) == 0) v.executed.get(k) % 2 == 0 else v.executed.get(k) == w.listed.get(k))
       and earlier.forall(p => s.at(p).executed.get(k) == v.executed.get(k)))
-    if (w.participants.contains(r) and v.epoch == w.epoch and v.seal == 0 and areDead and not(isNeeded))
+    if (w.participants.contains(r) and v.epoch == w.epoch and v.seal == 0 and areErasable and not(isNeeded))
       s.change(Set(r), _ => { ...v, seal: w.id, frozen: w.keys, leased: if (w.keys.contains(HOME)) -1 else v.leased })
     else s
   }
@@ -136,13 +155,14 @@ module sweeps {
   }
 
   pure def abort(s: State): State = { ...s, running: Set(),
-    ended: s.ended.append({ id: -1, epoch: s.ended.length(), keys: Set(), participants: Set() }) }
+    ended: s.ended.append({ id: -1, epoch: s.ended.length(), keys: Set(), participants: Set(), listed: EMPTY }) }
 
   pure def finish(s: State, w: Sweep): State =
     if (not(w.participants.forall(r => s.at(r).seal == w.id))) s else {
       val waited = if (w.keys.contains(HOME)) s.expire() else s
       { ...waited, running: Set(), ended: s.ended.append(w),
-        erasedValue: s.erasedValue or w.keys.exists(k => s.chosen.get(k) % 2 == 1),
+        erasedValue: s.erasedValue
+          or w.keys.exists(k => s.chosen.get(k) % 2 == 1 and s.chosen.get(k) != w.listed.get(k)),
         proposed: s.proposed.without(w.keys), chosen: s.chosen.without(w.keys) }
     }
 
@@ -172,6 +192,9 @@ module sweeps {
     or VOTERS.filter(r => state.hasCurrentLog(r, k) and state.at(r).voted.get(k) >= state.chosen.get(k)).isQuorum(k))
 
   val freshReads = VOTERS.forall(r => state.at(r).leased < 0 or state.at(r).leased % 2 == state.chosen.get(HOME) % 2)
+
+  val freshScans = tuples(VOTERS.powerset(), KEYS).forall(((q, k)) =>
+    state.scansValue(q, k) implies q.forall(r => state.hasCurrentLog(r, k)))
 
   val atomicity = state.outcome != (if (state.isCommitted) "no-op" else "part")
 }

@@ -38,8 +38,8 @@ const RANDOM = {
   },
   sweeps: {
     steps: 40,
-    invariants: ['noResurrection', 'nothingLost', 'freshReads', 'atomicity'],
-    witnesses: ['reusedWhileAbsent', 'partOutlivesHome', 'sealOfFailedSweep'],
+    invariants: ['noResurrection', 'nothingLost', 'freshReads', 'freshScans', 'atomicity'],
+    witnesses: ['reusedWhileAbsent', 'partOutlivesHome', 'sealOfFailedSweep', 'deletedWhileAbsent'],
     models: { three: 200 },
   },
   reads: {
