@@ -6,6 +6,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Gateway;
@@ -74,7 +75,7 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
         _router = new RequestRouter(context, protocol, _replies, _telemetry, this, Context);
         _admission = context.MachineMonitor is { } customMachine
             ? new CommandAdmission(context, protocol, customMachine, _router, this, Context)
-            : new StoreAdmission(context, protocol, _router, StartScan, this, Context);
+            : new StoreAdmission(context, protocol, _router, ServeOutsideLog, this, Context);
         _quota = context.DefaultQuota is null
             ? null
             : new QuotaAdmission(context, protocol, _admission, _router, this, Context);
@@ -288,9 +289,15 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
         _quota?.Release(reply);
     }
 
-    /// <summary>A watch may be scanning its range, and must be able to resume afterwards.</summary>
-    private void StartScan(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command)
+    private void ServeOutsideLog(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command)
     {
+        if (StoreBodies.CodeOf(command.Span) == StoreCode.EraseKeys)
+        {
+            _router.RouteErasure(batch, sequence, command);
+            return;
+        }
+
+        // A watch may be scanning its range, and must be able to resume afterwards.
         _watches?.KeepOpen();
         _scans.Start(batch, sequence, command);
     }

@@ -40,10 +40,16 @@ internal sealed class KeyInspector(IObjectStateMachine machine, KeyValueStore? s
         return sessions.BytesOf(key) - sessions.ResultBytes(key) + valueBytes + revisionBytes;
     }
 
+    /// <inheritdoc cref="ObjectStates.HasErasableValue"/>
+    public bool HasErasableValue(ObjectKey key) =>
+        store?.RevisionOf(key) is { Mod: > 0, Version: > 0, Lease: 0 }
+        && !LockWrites.IsLockKey(key.Span, lease: 0)
+        && !sessions.HasEvictedSessions(key);
+
     /// <inheritdoc cref="ObjectStates.RemainsOf"/>
     public ObjectRemains RemainsOf(ObjectKey key)
     {
-        // To a watch, the erasure of a released lock is a delete with the next revision.
+        // To a watch, the erasure of a value or a released lock is a delete with the next revision.
         var metadata = RecordOf(key, state: null).Metadata;
         return new ObjectRemains(
             metadata.Mod + (metadata.Version > 0 ? 1 : 0), LockOf(key, state: null)?.Fence ?? 0,

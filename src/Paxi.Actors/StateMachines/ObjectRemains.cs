@@ -5,3 +5,8 @@ namespace Paxi.Actors.StateMachines;
 /// <param name="Fence">The last fencing token of a released lock; otherwise 0.</param>
 /// <param name="Sessions">Each session's highest executed or abandoned sequence number on the object.</param>
 internal sealed record ObjectRemains(long Revision, long Fence, IReadOnlyList<KeyValuePair<ulong, long>> Sessions);
+
+/// <summary>The sequence numbers of a session in one object.</summary>
+/// <param name="Finished">The client waits for no command up to this one, in any object.</param>
+/// <param name="Highest">The highest executed or abandoned command in this object.</param>
+internal readonly record struct SessionNumbers(ulong Session, long Finished, long Highest);

@@ -58,6 +58,9 @@ internal sealed class ObjectSessions(int maxSessions)
     public List<KeyValuePair<ulong, long>> HighestNumbers() =>
         _sessions.ConvertAll(static session => KeyValuePair.Create(session.Id, HighestSequence(session)));
 
+    public List<SessionNumbers> Numbers() => _sessions.ConvertAll(
+        static session => new SessionNumbers(session.Id, session.Lowest - 1, HighestSequence(session)));
+
     /// <inheritdoc cref="ObjectStates.TrimSessions"/>
     public void Trim(IReadOnlyList<KeyValuePair<ulong, long>> retired, long epoch)
     {

@@ -190,7 +190,16 @@ public abstract class ObjectStates
     {
     }
 
-    /// <summary>The counters to preserve when an object with <see cref="ErasableBytes"/> is erased.</summary>
+    /// <summary>
+    /// Whether erasing the object is the same as deleting it. It must be a key with a value and a revision, from which
+    /// watches learn of the delete. It must have no lease, belong to no lock, and have evicted no session.
+    /// </summary>
+    internal virtual bool HasErasableValue(ObjectKey key) => false;
+
+    /// <summary>What the object's own records show of each session that has written it.</summary>
+    internal virtual IReadOnlyList<SessionNumbers> SessionNumbersOf(ObjectKey key) => [];
+
+    /// <summary>The counters to preserve when an object is erased.</summary>
     internal virtual ObjectRemains RemainsOf(ObjectKey key) =>
         throw new NotSupportedException("no object can be erased");
 

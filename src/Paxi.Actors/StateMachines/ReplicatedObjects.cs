@@ -228,6 +228,11 @@ internal sealed class ReplicatedObjects : ObjectStates
         _keys.FenceLimit = (generation.FenceFloor, clock);
     }
 
+    internal override bool HasErasableValue(ObjectKey key) => _keys.HasErasableValue(key);
+
+    internal override IReadOnlyList<SessionNumbers> SessionNumbersOf(ObjectKey key) =>
+        _sessions.Find(key) is null ? [] : _sessions.Unpacked(key).Numbers();
+
     internal override ObjectRemains RemainsOf(ObjectKey key) => _keys.RemainsOf(key);
 
     internal override int SessionCount(ObjectKey key) => _sessions.CountOf(key);

@@ -5,7 +5,8 @@ namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Deletes a range where the protocol has no total order, which is not atomic. It scans the range, and keeps a window
-/// of single-key deletes in flight while it reads the next page. An instance runs once.
+/// of single-key deletes in flight while it reads the next page. If the range has several pages, it first lets a
+/// <see cref="SweepDelete"/> erase most of them. An instance runs once.
 /// </summary>
 internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
 {
@@ -39,7 +40,7 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
     /// <summary>The timeout of each command, or null for the client's default.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>Called before the deletes of each page, with the number of keys deleted so far.</summary>
+    /// <summary>Called before each page and after each sweep, with the number of keys deleted so far.</summary>
     public Action<long>? OnPage { get; init; }
 
     private KeyRange? GuardKey => Guard is [var first, ..] ? first.Range : null;
@@ -69,7 +70,10 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
 
     private async Task DeletePagesAsync(CancellationToken cancellationToken)
     {
-        for (var reading = ReadAsync(range, cancellationToken); reading is not null;)
+        // A sweep cannot check a guard.
+        var sweeps = Guard is [] ? new SweepDelete(store, Timeout, OnErased) : null;
+        var rest = range;
+        for (var reading = ReadAsync(rest, cancellationToken); reading is not null;)
         {
             var (page, failure) = await reading.ConfigureAwait(false);
             _stop ??= failure;
@@ -79,7 +83,19 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
             }
 
             OnPage?.Invoke(_deleted);
-            reading = page.HasMore ? ReadAsync(range.After(page.Entries[^1].Key), cancellationToken) : null;
+            if (page.HasMore && sweeps?.MayErase(rest) == true)
+            {
+                var before = _deleted;
+                _stop = await sweeps.RunAsync(rest, cancellationToken).ConfigureAwait(false);
+                if (_stop is not null || _deleted > before)
+                {
+                    reading = _stop is null ? ReadAsync(rest, cancellationToken) : null;
+                    continue;
+                }
+            }
+
+            rest = page.HasMore ? range.After(page.Entries[^1].Key) : rest;
+            reading = page.HasMore ? ReadAsync(rest, cancellationToken) : null;
             foreach (var entry in page.Entries.Where(entry => GuardKey is null || KeyRange.Of(entry.Key) != GuardKey))
             {
                 var (command, maxInFlight) = DeleteOf(entry);
@@ -94,6 +110,12 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
                 _inFlight.Enqueue((store.SendCommandAsync(command, cancellationToken), store.Now, _inFlight.Count + 1));
             }
         }
+    }
+
+    private void OnErased(long count)
+    {
+        _deleted += count;
+        OnPage?.Invoke(_deleted);
     }
 
     /// <summary>An unanswered scan counts as failed, because it changes nothing.</summary>

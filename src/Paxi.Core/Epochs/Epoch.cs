@@ -33,6 +33,9 @@ public sealed record Epoch
     /// <summary>The <see cref="Level"/> from which each replica forgets the receipts of transactions itself.</summary>
     internal const int LocalReceiptsLevel = 8;
 
+    /// <summary>The <see cref="Level"/> from which a sweep can erase the keys of a range delete.</summary>
+    internal const int DeletingSweepsLevel = 8;
+
     private const int MinVoterBytes = 4;
 
     /// <summary>The format of an epoch with a placement. The format without one has no number.</summary>

@@ -31,6 +31,9 @@ internal static class StoreCommandRules
             case ScanKeys scan:
                 Check(scan.Range);
                 break;
+            case EraseKeys erase:
+                Check(erase.Range);
+                break;
             case GrantLease grant when grant.TimeToLive > StoreLimits.MaxTimeToLive:
                 throw TooLarge(
                     (long)Math.Ceiling(grant.TimeToLive.TotalSeconds), (long)StoreLimits.MaxTimeToLive.TotalSeconds,

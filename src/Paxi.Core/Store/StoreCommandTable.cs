@@ -71,6 +71,9 @@ internal enum StoreCode : byte
 
     /// <summary>A gateway answers it, so it is in no log.</summary>
     ScanKeys = 40,
+
+    /// <summary>A gateway passes it to the role that sweeps, so it is in no log.</summary>
+    EraseKeys = 41,
 }
 
 /// <summary>
@@ -118,6 +121,7 @@ internal static class StoreCommandTable
         StoreCode.Large => new(LargeEntries, StoreAccess.Varies, StoreGrowth.Varies, Client, "large"),
         StoreCode.Extended => new(Extended, StoreAccess.Varies, StoreGrowth.Varies, Client, "extended"),
         StoreCode.ScanKeys => new(PerKey, Reads, StoreGrowth.None, Client, "scan"),
+        StoreCode.EraseKeys => new(PerKey, Writes, StoreGrowth.None, Client, "erase_range"),
         StoreCode.None or StoreCode.RevisionFloor or StoreCode.CreationFloors or StoreCode.VersionLimit
             or StoreCode.Additions or StoreCode.StrictLeases => s_noCommand,
     };

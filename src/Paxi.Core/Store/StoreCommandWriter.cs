@@ -129,6 +129,9 @@ internal static class StoreCommandWriter
             case ScanKeys scan:
                 ScanKeysCodec.Write(scan, writer);
                 break;
+            case EraseKeys erase:
+                EraseKeysCodec.Write(erase, writer);
+                break;
             default:
                 Numbers(writer, NumbersOf(command));
                 break;

@@ -62,6 +62,7 @@ internal ref struct StoreResultReader
         ScanKeys scan =>
             new KeyPage(PageKeys(), _reader.Bool() ? scan.RangeFrom(_reader.Bytes().Span) : null)
             { HasKeyRevisions = _reader.Bool() },
+        EraseKeys erase => EraseKeysCodec.ReadResult(erase, ref _reader),
         Conditional conditional => Branch(conditional, _reader.Bool()),
         ReadChanges => new ChangesResult(Changes(), Number(), (int)Number()) { Revision = _revision },
         GrantLease or GetLease => new LeaseResult(Number(), Time(), Time(), Keys()) { Revision = _revision },

@@ -42,6 +42,9 @@ internal readonly struct CommandAccess(Caller caller, bool isClientPort = false)
         Put put => On(KeyRange.Of(put.Key), ToWrite(put.WantsPrevious)),
         Add add => On(KeyRange.Of(add.Key), Both),
         DeleteRange delete => On(delete.Range, ToWrite(delete.WantsPrevious)),
+
+        // Its result names a key of the range.
+        EraseKeys erase => On(erase.Range, Both),
         Conditional conditional => ReadAll(conditional.When.Select(static condition => condition.Range))
             ?? CheckAll(conditional.Then) ?? CheckAll(conditional.Else),
         ReadChanges read => ReadAll(read.Ranges.Skip(WatchHold.ChannelOf(read) is null ? 0 : 1)),

@@ -37,6 +37,7 @@ internal static class CommandDecoder
     {
         var code when !StoreCommandTable.Of(code).IsOfClients => null,
         StoreCode.ScanKeys => ScanKeysCodec.TryRead(body),
+        StoreCode.EraseKeys => EraseKeysCodec.TryRead(body),
         _ when StoreBodies.IsLarge(body.Span) && StoreBodies.CodeInLarge(body.Span) == StoreCode.None =>
             Basic(body.Span),
 

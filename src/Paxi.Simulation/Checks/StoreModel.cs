@@ -75,6 +75,13 @@ internal sealed class StoreModel
         known.Add(results);
     }
 
+    /// <summary>Deletes a key without a command, as the sweep of a range delete does.</summary>
+    public void Erase(string key)
+    {
+        _deleted.Add(key);
+        Of(key).Add(null);
+    }
+
     /// <summary>What the command did each time that it took effect; a result for each part of a transaction.</summary>
     public IReadOnlyList<IReadOnlyList<ModelResult>> ResultsOf(UInt128 body) =>
         _results.TryGetValue(body, out var known) ? known : [];

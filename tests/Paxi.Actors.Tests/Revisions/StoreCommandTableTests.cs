@@ -38,6 +38,7 @@ public sealed class StoreCommandTableTests
         new ExpireKey(new ObjectKey("k"), 2, 0),
         new RestoreEntries(100, [new StoreEntry("new", Stores.Bytes("v"), 1, 1, 1, 0)]),
         new ScanKeys(KeyRange.All),
+        new EraseKeys(KeyRange.All),
     ];
 
     /// <summary>The codes that release 0.8.0 knows, with the level at which it expects each.</summary>
@@ -48,8 +49,9 @@ public sealed class StoreCommandTableTests
         new(40, 3),
     ]);
 
-    /// <summary>A gateway answers a <see cref="ScanKeys"/>, so no store reads one.</summary>
-    private static IEnumerable<StoreCommand> Executed => s_samples.Where(static sample => sample is not ScanKeys);
+    /// <summary>The commands that enter a log. No store reads the others.</summary>
+    private static IEnumerable<StoreCommand> Executed =>
+        s_samples.Where(static sample => sample is not (ScanKeys or EraseKeys));
 
     [Fact]
     public void Every_command_has_a_sample_and_an_entry()
@@ -81,8 +83,8 @@ public sealed class StoreCommandTableTests
             }
             else
             {
-                // The level of the epoch guards an addition.
-                Assert.Contains(code, (StoreCode[])[StoreCode.None, StoreCode.Add]);
+                // The level of the epoch guards an addition and an erasure.
+                Assert.Contains(code, (StoreCode[])[StoreCode.None, StoreCode.Add, StoreCode.EraseKeys]);
             }
         }
     }

@@ -48,6 +48,7 @@ internal static class Operations
         (new Scan(KeyRange.Between("b/k", "b/k")), "read:some"),
         (new Scan(KeyRange.Between("b/k", "a/")), "read:b"),
         (new ScanKeys(InA), "read:a"),
+        (new EraseKeys(InA), A),
         (PutA, A),
         (PutA with { Lease = LeaseOfA }, A),
         (PutA with { Lease = LeaseOfB }, $"{A} write:b"),

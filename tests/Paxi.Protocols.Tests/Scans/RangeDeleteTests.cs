@@ -91,6 +91,28 @@ public sealed class RangeDeleteTests
         static Reply Done(StoreResult result) => new() { Outcome = Outcome.Done, Store = result };
     });
 
+    [Theory]
+    [InlineData(Outcome.Done)]
+    [InlineData(Outcome.Failed)]
+    [InlineData(Outcome.Unknown)]
+    public async Task A_sweep_without_a_count_has_an_unknown_outcome(Outcome ofAcceptance)
+    {
+        var entry = new StoreEntry("drafts/1", default, 2, 2, 1, 0);
+        var client = ClientOf(command => command switch
+        {
+            ScanKeys => Result(Outcome.Done, new KeyPage([new PageKey(entry.Key, entry)], Drafts.After(entry.Key))),
+            EraseKeys { Offer: null } => Result(Outcome.Done, new EraseResult.Listed(new(default, 1), Rest: null)),
+            EraseKeys => Result(ofAcceptance, ofAcceptance == Outcome.Done ? new EraseResult.Forgotten() : null),
+            _ => Result(Outcome.Failed, new StoreRefusal(StoreFault.NoOrder, 0)),
+        });
+
+        var fault = await Assert.ThrowsAnyAsync<PaxiException>(() => client.DeleteRangeAsync(Drafts, default));
+
+        Assert.Equal(Outcome.Unknown, fault.Reply.Outcome);
+
+        static Reply Result(Outcome outcome, StoreResult? result) => new() { Outcome = outcome, Store = result };
+    }
+
     private static StoreCluster Filled(string algorithm, string settings)
     {
         var store = new StoreCluster(algorithm, new ClusterOptions { Settings = settings });

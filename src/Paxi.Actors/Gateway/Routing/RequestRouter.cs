@@ -3,6 +3,7 @@ using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Gateway;
@@ -151,6 +152,21 @@ internal sealed class RequestRouter
         {
             Hold(batch);
         }
+    }
+
+    /// <summary>Routes a well-formed <see cref="EraseKeys"/>. Only the replica that made an offer knows it.</summary>
+    public void RouteErasure(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> body)
+    {
+        var erase = EraseKeysCodec.TryRead(body)!;
+        if (erase.Offer is { Driver: var driver } && driver != _context.Self && _context.Members.Contains(driver))
+        {
+            var block = BatchWriter.Block(batch.Session, sequence, [(sequence, body)]);
+            Forward(new(block, batch.Session, batch.Request, batch.Mode, batch.Origin, batch.Hops), driver);
+            return;
+        }
+
+        _replies.Expect(batch.Session, batch.Origin);
+        _context.Role(EraseRequest.Role).Tell(new EraseRequest(batch.Session, sequence, erase), _gateway);
     }
 
     public void Receive(IRequestRouterMessage message)

@@ -13,11 +13,13 @@ namespace Paxi.Actors.Gateway;
 /// and <c>store.revisions</c> allow it, and converts it to its form in the log. Timers and replies for the gateway's
 /// own commands go to <see cref="StoreMaintenance"/>.
 /// </summary>
-/// <param name="startScan">Receives a <see cref="ScanKeys"/>: its block, its sequence number and its body.</param>
+/// <param name="serveOutsideLog">
+/// Receives a <see cref="ScanKeys"/> or an <see cref="EraseKeys"/>: its block, its sequence number and its body.
+/// </param>
 /// <param name="actor">The gateway's actor context.</param>
 internal sealed class StoreAdmission(
     ReplicaContext context, IProtocol protocol, RequestRouter router,
-    Action<IncomingBatch, long, ReadOnlyMemory<byte>> startScan, IWithTimers gateway, IActorContext actor)
+    Action<IncomingBatch, long, ReadOnlyMemory<byte>> serveOutsideLog, IWithTimers gateway, IActorContext actor)
     : AdmissionFilter(router.Route, router.RefuseCommands, actor.System.Clock())
 {
     private readonly StoreFeatures _features = new(context, protocol);
@@ -102,7 +104,7 @@ internal sealed class StoreAdmission(
     public override void FollowQuota(long bytes) => Maintenance.FollowQuota(bytes);
 
     protected override void AnswerHere(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command) =>
-        startScan(batch, sequence, command);
+        serveOutsideLog(batch, sequence, command);
 
     private static bool IsPlainWrite(ReadOnlySpan<byte> body) => !body.IsEmpty && (KeyValueOperation)body[0]
         is KeyValueOperation.Set or KeyValueOperation.Delete or KeyValueOperation.CompareAndSet
@@ -151,7 +153,13 @@ internal sealed class StoreAdmission(
             return new(Route.Pass, body);
         }
 
-        if (code == StoreCode.ScanKeys)
+        if (code == StoreCode.EraseKeys && EraseKeysCodec.TryRead(body[^command.Length..]) is null)
+        {
+            return new(Route.Refuse, "the bytes are no command of the key-value store"u8.ToArray(),
+                CommandStatus.Invalid);
+        }
+
+        if (code is StoreCode.ScanKeys or StoreCode.EraseKeys)
         {
             return new(Route.AnswerHere, body[^command.Length..]);
         }
@@ -212,6 +220,13 @@ internal sealed class StoreAdmission(
         {
             return StoreRefusals.Body(StoreFault.TooLarge,
                 $"{protocol.Name} has no total order, so {LimitsWithout(StoreBodies.CodeOf(command))}");
+        }
+
+        if (StoreBodies.CodeOf(command) == StoreCode.EraseKeys)
+        {
+            return protocol.Promises.ErasesKeys
+                ? null
+                : Encoding.UTF8.GetBytes($"{protocol.Name} has no sweeps; delete the keys or their range");
         }
 
         if (_hasKeyLogs && (StoreBodies.CodeOf(command) == StoreCode.Keyed || StoreBodies.IsForKeyRevisions(command)))

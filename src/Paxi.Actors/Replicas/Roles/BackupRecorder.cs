@@ -129,7 +129,7 @@ internal sealed class BackupRecorder(
     /// <summary>Answers or refuses a query with <see cref="KeysQuery.IsBackupStep"/>.</summary>
     /// <param name="query">The caller passes it on afterwards.</param>
     /// <param name="lastVotes">The acceptor's highest slot in each object, if the query wants votes.</param>
-    /// <param name="held">The objects that wait for the outcome of a transaction.</param>
+    /// <param name="held">The objects that wait for the outcome of a transaction, or of a sweep that deletes.</param>
     /// <param name="proposers">
     /// How many rounds of phase 2 the acceptor has received from each replica, also in earlier epochs.
     /// </param>

@@ -87,7 +87,7 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
         var after = _store!.RevisionOf(key);
         if (after == default && before is { Mod: > 0, Version: > 0 })
         {
-            // A released lock was erased. The floor of new keys leaves room for this revision.
+            // A value or a released lock was erased. The floor of new keys leaves room for this revision.
             Publish(key, new KeyMetadata(0, before.Mod + 1, 0, 0), default);
             return;
         }

@@ -27,6 +27,8 @@ internal sealed class KeyLives(SimulatedCluster cluster)
     /// <summary>Raised when the first replica enters an epoch without the key.</summary>
     public event Action<string>? Erased;
 
+    public DeletingSweeps Deletes { get; } = new(cluster);
+
     /// <summary>The name of the key's log for a replica in that epoch.</summary>
     public string LogOf(string key, long epoch) =>
         _erasedIn.TryGetValue(key, out var epochs) && epochs.Count(erased => erased <= epoch) is > 0 and var count
@@ -81,19 +83,21 @@ internal sealed class KeyLives(SimulatedCluster cluster)
     }
 
     /// <summary>
-    /// The key must be absent or a released lock. Its revision and fencing token must not exceed the epoch's floors,
-    /// above which a key that is created again continues.
+    /// The key must be absent or a released lock, unless a client deletes it. Its revision and fencing token must not
+    /// exceed the epoch's floors, above which a key that is created again continues.
     /// </summary>
     private void CheckErasable(ObjectKey key, KeyGeneration generation)
     {
         var store = IWrappedMachine.StoreWithin(cluster.Ledger.Reference)!;
         var versions = store.VersionsOf(key);
         var record = versions.IsAbsent ? null : LockRecord.ParseHeader(versions.Newest, out _);
-        if (!versions.IsAbsent && record is not { IsHeld: false })
+        var isDeleted = Deletes.TryErase(generation.SweepId, key.ToString());
+        var revision = store.RevisionOf(key).Mod + (isDeleted ? 1 : 0);
+        if (!isDeleted && !versions.IsAbsent && record is not { IsHeld: false })
         {
             Violate($"epoch {_latestSweep} erases {key}, which has a value");
         }
-        else if (store.RevisionOf(key).Mod > generation.RevisionFloor || record?.Fence > generation.FenceFloor)
+        else if (revision > generation.RevisionFloor || record?.Fence > generation.FenceFloor)
         {
             Violate($"epoch {_latestSweep} erases {key}, whose revision or fencing token is above the floor");
         }

@@ -158,6 +158,7 @@ public sealed class SimulatedClient
             _cluster.Unmodelled.Add(command, _cluster.History.LastTime);
         }
 
+        _cluster.Lives.Deletes.OnSent(command);
         var ended = _cluster.CustomMachine?.Begin(
             _body.ToArray(), isAnswerChecked: command is Invoke && mode != ReadMode.Any)
             ?? _cluster.StoreCheck?.Begin(number, command, body, mode);
@@ -177,6 +178,7 @@ public sealed class SimulatedClient
 
             End(issued, token, mode, body, reply);
             ended?.Invoke(reply);
+            _cluster.Lives.Deletes.OnAnswered(command, reply);
             if (command is GetSiblings read && reply.Siblings is { } siblings)
             {
                 _cluster.Siblings.Read(read.Key, [.. siblings.Values.Select(HistoryCommands.Text)], siblings.Context);
@@ -190,8 +192,13 @@ public sealed class SimulatedClient
     internal void SendOutsideHistory(Command command, Action<Reply> answered)
     {
         _cluster.Model.IssueOther(Digest(command, isMarked: command is Conditional));
+        _cluster.Lives.Deletes.OnSent(command);
         _cluster.World.Adopt();
-        Actor.Tell(command, new ReplyPort(_system, message => answered((Reply)message)));
+        Actor.Tell(command, new ReplyPort(_system, message =>
+        {
+            _cluster.Lives.Deletes.OnAnswered(command, (Reply)message);
+            answered((Reply)message);
+        }));
     }
 
     /// <summary>Sends a command and runs the world until its answer is there.</summary>

@@ -29,6 +29,9 @@ internal sealed class UnmodelledKeys
             case DeleteRange delete:
                 _ranges.TryAdd(delete.Range, time);
                 break;
+            case EraseKeys { Offer: not null } erase:
+                _ranges.TryAdd(erase.Range, time);
+                break;
             case Conditional conditional:
                 foreach (var operation in conditional.Then.Concat(conditional.Else))
                 {

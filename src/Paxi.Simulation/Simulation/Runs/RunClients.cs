@@ -56,6 +56,13 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
             }
         }
 
+        if (run.Options.Workload == WorkloadKind.Scans && RunPlanner.Sweeps(run.Plan))
+        {
+            IRunClient[] others = [.. _clients];
+            _clients.Add(new RangeEraser(
+                run.Cluster, actors[0], random.Fork("eraser"), () => !others.All(static client => client.IsDone)));
+        }
+
         if (run.Plan.CreatesKeys)
         {
             var local = Enumerable.Range(0, KeyCreators.Folders).Select(index => AddActor(index, isLocal: true));

@@ -320,6 +320,7 @@ public sealed class WPaxosWireTests : IDisposable
             new SweepCancelled(s_from, 3, new VoteSet(5)),
             new PartialStep(new SweepStep(s_from, 3, 2, [1], []), new VoteSet(4)),
             new RetiringStep(new SweepStep(s_from, 3, 1, [], []) { Retired = [new(7, long.MaxValue)] }, new VoteSet(4)),
+            new DeletingStep(new SweepStep(s_from, 3, 1, [], []) { Deletes = true }, new VoteSet(4)),
             new SweepRefused(s_from, 3, SweepObjection.CatchingUp),
             new SweepsApplied(s_from, new VoteSet(6)),
             new ErasedSessionsRequest(s_from),

@@ -36,7 +36,8 @@ internal sealed class LearnerBackups(
         switch (message)
         {
             case ScanStates step:
-                _recorder.Serve(step.Query, step.LastVotes, objects.Ties.Held(), step.Proposers, learner.Now);
+                var held = objects.Ties.Held().Concat(step.BeingDeleted).ToHashSet();
+                _recorder.Serve(step.Query, step.LastVotes, held, step.Proposers, learner.Now);
                 step.Query.PassOn(sender);
                 _pause.Update(_recorder.PausesUntil);
                 break;
@@ -50,6 +51,18 @@ internal sealed class LearnerBackups(
     }
 
     public void BeforeChange(ObjectKey key) => _recorder.BeforeChange(key);
+
+    /// <summary>Call this while the keys still have their rows. Erasing a dead key changes no backup.</summary>
+    public void BeforeErasure(List<FrozenLog> erased)
+    {
+        foreach (var (key, _, _) in _recorder.Count > 0 ? erased : [])
+        {
+            if (objects.States.HasErasableValue(key))
+            {
+                _recorder.BeforeChange(key);
+            }
+        }
+    }
 
     /// <summary>Call this after each slot that may belong to a transaction.</summary>
     public void OnExecuted(Proposal proposal)

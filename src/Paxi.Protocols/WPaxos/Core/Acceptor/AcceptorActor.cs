@@ -135,6 +135,11 @@ internal sealed class AcceptorActor : RoleActor
             case ICatchUpMessage catchUp:
                 _catchUp.Receive(catchUp);
                 break;
+            case Freeze { Deleter: { } deleter } freeze:
+                // To a backup, this is a write that the deleter proposes.
+                _reads.CountRound(deleter);
+                _sweep.Receive(freeze);
+                break;
             case ISweepMessage sweep:
                 _sweep.Receive(sweep);
                 break;

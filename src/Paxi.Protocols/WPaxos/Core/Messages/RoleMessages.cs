@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
@@ -23,7 +24,7 @@ internal static class WPaxosRoles
     public const string Sync = "sync";
 
     /// <summary>Reclaims deleted keys. Only <c>wpaxos</c> has it.</summary>
-    public const string Sweeper = "sweeper";
+    public const string Sweeper = EraseRequest.Role;
 }
 
 /// <summary>Owner → acceptor: report <see cref="ObjectKnown"/>, so that a ballot for phase 1 can be chosen.</summary>

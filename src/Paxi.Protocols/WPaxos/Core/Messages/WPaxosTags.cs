@@ -60,4 +60,5 @@ internal static class WPaxosTags
     public const byte HigherRange = 126;
     public const byte CommitsRequest = 127;
     public const byte CommitsKnown = 128;
+    public const byte DeletingStep = 129;
 }

@@ -71,6 +71,7 @@ internal sealed class LearnerMembership(
 
         var hasMissedChanges = erased.Exists(log => objects.Table.Executed(log.Key) != log.Last)
             || next.Number > _context.Epoch.Generation.Number + 1;
+        backups.BeforeErasure(erased);
         RetainedTables.Permit(_context);
         RetainedTables.Keep(_context, objects.Table);
         RetainedTables.Keep(_context, new RetainedLearner(objects, erased, hasMissedChanges));

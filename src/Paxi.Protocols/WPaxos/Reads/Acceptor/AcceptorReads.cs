@@ -73,7 +73,11 @@ internal sealed class AcceptorReads(
     private void ContinueScan(KeysQuery scan, IActorRef sender)
     {
         var voted = scan.WantsVotes ? state.Table.LastVotes(scan.IsOfPage) : [];
-        var states = new ScanStates(scan, voted) { Proposers = scan.IsBackupStep ? [.. Rounds] : [] };
+        var states = new ScanStates(scan, voted)
+        {
+            Proposers = scan.IsBackupStep ? [.. Rounds] : [],
+            BeingDeleted = frozen.BeingDeleted,
+        };
         context.Role(WPaxosRoles.Learner).Tell(states, sender);
     }
 }

@@ -68,6 +68,9 @@ internal sealed class LearnerReads(LearnerContext learner, ExecutedObjects objec
             .Where(vote => query.IsOfPage(vote.Object) && vote.Slot > _table.Executed(vote.Object))
             .Select(static vote => vote.Object));
         query.Add(query.WantsVotes ? objects.Ties.Objects : []);
+
+        // Another replica may have entered the epoch that erases these keys, and acknowledged their delete.
+        query.Add(query.WantsVotes ? scan.BeingDeleted.Where(query.IsOfPage) : []);
         query.Needs(learner.Replica.KeyQuorums.Covering(query.Range ?? KeyRange.All));
         query.PassOn(sender);
     }

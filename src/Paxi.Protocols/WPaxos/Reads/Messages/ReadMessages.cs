@@ -98,4 +98,7 @@ internal sealed record ScanStates(KeysQuery Query, IReadOnlyList<(ObjectKey Obje
 {
     /// <summary>For a backup, how many <see cref="Accepts"/> the acceptor has received from each replica.</summary>
     public KeyValuePair<ReplicaId, long>[] Proposers { get; init; } = [];
+
+    /// <summary>The frozen keys, in any range, whose values a sweep may already have deleted.</summary>
+    public IReadOnlyCollection<ObjectKey> BeingDeleted { get; init; } = [];
 }

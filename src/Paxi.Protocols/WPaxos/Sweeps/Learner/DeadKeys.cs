@@ -70,6 +70,7 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
     private bool IsFinished(ObjectKey key) =>
         states.RemainsOf(key).Sessions.All(session => session.Value <= LastFinishedSequence(session.Key));
 
-    private long LastFinishedSequence(ulong session) =>
+    /// <summary>The last command of the session whose result its client is known to have received.</summary>
+    public long LastFinishedSequence(ulong session) =>
         _finished.TryGetValue(session, out var sequence) ? sequence : _olderFinished.GetValueOrDefault(session);
 }

@@ -39,6 +39,11 @@ internal sealed class LearnerSweep
             case DeadKeysQuery query:
                 OnQuery(query);
                 break;
+            case LiveKeysQuery query:
+                var store = IWrappedMachine.StoreWithin(_learner.Replica.OwnStateMachine)!;
+                var live = new LiveKeys(store, _objects, _dead).List(query);
+                TellSweeper(live with { IsCatchingUp = _readiness.DelaysSweep(isUrgent: false) });
+                break;
             case Freeze freeze:
                 OnFreeze(freeze);
                 break;
@@ -121,7 +126,7 @@ internal sealed class LearnerSweep
     }
 
     /// <summary>
-    /// Accepts the candidates that are dead at the driver's slot, and are in no unfinished transaction.
+    /// Accepts the candidates that may be erased at the driver's slot, and are in no unfinished transaction.
     /// </summary>
     private void OnFreeze(Freeze freeze)
     {
@@ -138,11 +143,14 @@ internal sealed class LearnerSweep
         FrozenLog[] logs =
         [
             .. freeze.Candidates.Where(log => Table.Executed(log.Key) == log.Last && !tied.Contains(log.Key)
-                && states.ErasableBytes(log.Key) is not null).DistinctBy(static log => log.Key),
+                && IsErasable(log.Key)).DistinctBy(static log => log.Key),
         ];
         TellSweeper(new Frozen(
             freeze.Token, logs.ToDictionary(static log => log.Key, log => (log, states.RemainsOf(log.Key))),
             freeze.Kind == FreezeKind.Seal ? [.. _dead.Sessions] : [], freeze.LeasesEndAt));
+
+        bool IsErasable(ObjectKey key) =>
+            freeze.Deleter is null ? states.ErasableBytes(key) is not null : states.HasErasableValue(key);
     }
 
     private void TellSweeper(object message) =>

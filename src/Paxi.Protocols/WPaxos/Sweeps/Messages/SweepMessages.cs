@@ -54,7 +54,7 @@ namespace Paxi.Protocols.WPaxos;
 //
 // Three things remain of the erased keys. The epoch has floors for their revisions and fencing tokens, and each replica
 // has the highest sequence numbers of their sessions (ErasedSessions.cs). A sweep without keys adds the idle sessions
-// of live keys to that table (RetirementMessages.cs).
+// of live keys to that table (RetirementMessages.cs). A sweep can also delete live keys (DeleteMessages.cs).
 
 /// <summary>A message about sweeps, which a role passes to its part in them.</summary>
 internal interface ISweepMessage;
@@ -69,6 +69,9 @@ internal sealed record SweepStep(
 {
     /// <summary>The sessions that a seal retires. Only a <see cref="RetiringStep"/> transmits them.</summary>
     public IReadOnlyList<KeyValuePair<ulong, long>> Retired { get; init; } = [];
+
+    /// <summary>Whether the candidates have values. Only a <see cref="DeletingStep"/> transmits this.</summary>
+    internal bool Deletes { get; init; }
 
     public bool Seals => Number > 0 && Candidates.Count == 0;
 
@@ -206,6 +209,9 @@ internal sealed record Freeze(
     public IReadOnlyList<Proposal> Tying { get; init; } = [];
 
     public VoteSet Absent { get; init; }
+
+    /// <summary>The driver, if the candidates have values that it deletes; otherwise null.</summary>
+    public ReplicaId? Deleter { get; init; }
 
     /// <summary>When the leases expire that the acceptor had granted to the absent voters.</summary>
     public TimeSpan LeasesEndAt { get; init; }

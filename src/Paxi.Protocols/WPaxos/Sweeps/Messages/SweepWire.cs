@@ -55,6 +55,14 @@ internal static class SweepWire
             static (ref reader, from) => new(
                 ReadSweepStep(ref reader, from) with { Retired = ReadSessions(ref reader) },
                 new VoteSet(reader.UInt64())));
+        registry.Register<DeletingStep>(WPaxosTags.DeletingStep, WPaxosRoles.Sweeper,
+            static (message, writer) =>
+            {
+                WriteSweepStep(message.Step, writer);
+                writer.UInt64(message.Absent.Bits);
+            },
+            static (ref reader, from) =>
+                new(ReadSweepStep(ref reader, from) with { Deletes = true }, new VoteSet(reader.UInt64())));
     }
 
     private static void WriteSweepStep(SweepStep step, WireWriter writer)

@@ -34,6 +34,9 @@ internal sealed class SweepDriver(
     /// <summary>The sessions to retire, in a sweep without keys.</summary>
     public IReadOnlyList<KeyValuePair<ulong, long>> Retired { get; init; } = [];
 
+    /// <summary>Whether the keys have values, which a client deletes (DeleteMessages.cs).</summary>
+    public bool Deletes { get; init; }
+
     /// <summary>The voters that take part. They do not change after the first step.</summary>
     public VoteSet Participants { get; private set; } = invited;
 
@@ -62,6 +65,7 @@ internal sealed class SweepDriver(
         IWireMessage message = Step switch
         {
             { Retired.Count: > 0 } => new RetiringStep(Step, Absent),
+            { Deletes: true } => new DeletingStep(Step, Absent),
             _ when Absent.IsEmpty => Step,
             _ => new PartialStep(Step, Absent),
         };
@@ -125,7 +129,11 @@ internal sealed class SweepDriver(
         }
 
         Place[] candidates = Step.Number > 0 ? [] : [.. _keys.Select(static key => key.Place)];
-        Step = new SweepStep(context.Self, id, Step.Number + 1, [.. _refusedIndexes], candidates) { Retired = Retired };
+        Step = new SweepStep(context.Self, id, Step.Number + 1, [.. _refusedIndexes], candidates)
+        {
+            Retired = Retired,
+            Deletes = Deletes,
+        };
         _refusedIndexes.Clear();
         (Silent, StepBegan, _repeatAt) = (Participants, now, now);
         return Progress.Running;

@@ -93,6 +93,7 @@ internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong i
         TellRouter(new Freeze(step, step.Seals ? FreezeKind.Seal : FreezeKind.Add, [.. keys[true]], logs)
         {
             Absent = absent,
+            Deleter = step.Deletes ? step.From : null,
         });
     }
 

@@ -4,6 +4,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -13,7 +14,8 @@ namespace Paxi.Protocols.WPaxos;
 /// time. The voters try to drive one in the order of their IDs, and the lower ID wins a conflict.
 /// <code>
 /// Joining            → Idle        a voter has sent the erased sessions
-/// Idle               → Driving     the learner has listed enough dead keys or idle sessions
+/// Idle               → Driving     the learner has listed enough dead keys or idle sessions, or a client
+///                                  has accepted an offer to delete keys (DeleteMessages.cs)
 /// Idle               → Following   another driver's first step arrives; a voter with a seal starts here
 /// Driving, Following → Following   the same, from a lower ID and before the seal
 /// Driving            → Idle        too few voters or keys remain, and the sweep is cancelled
@@ -35,6 +37,12 @@ internal sealed class SweeperActor : RoleActor
     /// <summary>The pause after a failed sweep doubles at most this often.</summary>
     private const int MaxDoublings = 8;
 
+    /// <summary>Deleting fewer keys one by one is fast enough, and pauses no other request.</summary>
+    private const int MinDeletedKeys = 1024;
+
+    /// <summary>The limit of unanswered <see cref="LiveKeysQuery"/> messages.</summary>
+    private const int MaxListings = 4;
+
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
     private readonly Random _random;
@@ -43,6 +51,7 @@ internal sealed class SweeperActor : RoleActor
     private readonly SweepHistory _history;
     private readonly SweepConditions _conditions;
     private readonly SweepMetrics _metrics;
+    private readonly EraseOffers _offers;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
     private State _state;
@@ -54,6 +63,10 @@ internal sealed class SweeperActor : RoleActor
 
     /// <summary>Whether a <see cref="DeadKeysQuery"/> is unanswered.</summary>
     private bool _isQueryPending;
+    private int _listings;
+
+    /// <summary>After a failed sweep, no range is deleted with a sweep before this time.</summary>
+    private TimeSpan _deletesResumeAt;
 
     public SweeperActor(ReplicaContext context, WPaxosOptions options)
     {
@@ -78,9 +91,14 @@ internal sealed class SweeperActor : RoleActor
         _history = new SweepHistory(context, Self);
         _conditions = new SweepConditions(context, options, _copies, _history);
         _metrics = new SweepMetrics(context.Self);
+        _offers = new EraseOffers(context);
+        _deletesResumeAt = _failures > 0 ? IdleWithBackOff().Until : TimeSpan.Zero;
     }
 
     private SweepVoter? Voter => (_state as InSweep)?.Voter;
+
+    private bool MayDelete => _context.Epoch.Level >= Epoch.DeletingSweepsLevel && _state is not Joining
+        && Now >= _deletesResumeAt && _conditions.MayDrive(Now);
 
     protected override void OnReceive(object message)
     {
@@ -104,6 +122,15 @@ internal sealed class SweeperActor : RoleActor
                 break;
             case RetiringStep step:
                 OnStep(step.Step, step.Absent);
+                break;
+            case DeletingStep step:
+                OnStep(step.Step, step.Absent);
+                break;
+            case EraseRequest request:
+                OnEraseRequest(request);
+                break;
+            case LiveKeysKnown known:
+                OnLiveKeys(known);
                 break;
             case RetireSessions idle:
                 OnIdleSessions(idle);
@@ -145,6 +172,7 @@ internal sealed class SweeperActor : RoleActor
         _context.KeepForNextEpoch(nameof(CopyWait), _copies);
         _context.KeepForNextEpoch(nameof(RetirementPace), _pace);
         _history.Keep();
+        _offers.Keep();
         _metrics.Show(isBlocked: false, 0, 0);
     }
 
@@ -217,6 +245,8 @@ internal sealed class SweeperActor : RoleActor
                 break;
         }
 
+        DeleteIfAccepted();
+        _offers.OnTick();
         _history.OnTick();
         _copies.OnTick(Now, isSweepDue: _conditions.Trigger.Wanted != DeadKeyAge.None);
         var isWatching = _options.Reclaims && _conditions.Trigger.Threshold < long.MaxValue;
@@ -284,6 +314,61 @@ internal sealed class SweeperActor : RoleActor
         }
     }
 
+    private void OnEraseRequest(EraseRequest request)
+    {
+        if (request.Command.Offer is { } offer)
+        {
+            _offers.OnAccepted(request, offer);
+            DeleteIfAccepted();
+        }
+        else if (MayDelete && _listings < MaxListings)
+        {
+            _listings++;
+            var query = new LiveKeysQuery(request, SweepQuorums.KeysOf(_context, VotersToInvite()));
+            _context.Role(WPaxosRoles.Learner).Tell(query, Self);
+        }
+        else
+        {
+            _offers.Answer(request, new EraseResult.Unavailable());
+        }
+    }
+
+    private void OnLiveKeys(LiveKeysKnown known)
+    {
+        _listings--;
+        if (known.IsCatchingUp)
+        {
+            _offers.Answer(known.Request, new EraseResult.Unavailable());
+            return;
+        }
+
+        // From the threshold on, the deleted keys would cause a sweep anyway.
+        var isWorthSweep = known.IsFull || known.Keys.Count >= MinDeletedKeys
+            || known.Keys.Sum(static key => (long)key.Bytes) >= _conditions.Trigger.Threshold;
+        EraseOffer? offer = isWorthSweep ? _offers.Add(ChooseId(), known.Request.Command.Range, known.Keys) : null;
+        _offers.Answer(known.Request, new EraseResult.Listed(offer, known.Rest));
+    }
+
+    /// <summary>During another sweep, an accepted offer waits until the next tick or the end of the epoch.</summary>
+    private void DeleteIfAccepted()
+    {
+        if (_state is not Idle || _offers.Accepted is not var (sweep, keys))
+        {
+            return;
+        }
+
+        if (!MayDelete)
+        {
+            _offers.OnCancelled(sweep);
+            return;
+        }
+
+        _offers.OnStarted(sweep);
+        var minBytes = keys.Sum(static key => (long)key.Bytes) / 4;
+        Drive(new SweepDriver(_context, sweep, keys, minBytes, VotersToInvite(), Now) { Deletes = true });
+        ScheduleTick();
+    }
+
     private ulong ChooseId() =>
         (ulong)_random.NextInt64(1, long.MaxValue) | (_context.Epoch.Generation.SweepId & SweepStamp.SweepIdBit);
 
@@ -346,7 +431,13 @@ internal sealed class SweeperActor : RoleActor
         }
 
         var (keys, absent) = (driver.Agreed, driver.Absent);
-        var what = driver.Retired.Count > 0 ? "idle client sessions" : "deleted keys and released locks";
+        var what = driver switch
+        {
+            { Retired.Count: > 0 } => "idle client sessions",
+            { Deletes: true } => "keys of a range delete",
+            _ => "deleted keys and released locks",
+        };
+        _offers.OnProposed(voter.Id, voter.Next.SweptEpoch, keys.Count);
         _log.Info("Reclaiming {0} {1} in epoch {2}{3}.", keys.Count + driver.Retired.Count, what,
             voter.Next.SweptEpoch, absent.IsEmpty ? "" : $", without {_context.Quorums.Show(absent)}");
         _context.Observer.Sweeps(_context.Self, voter.Next.SweptEpoch, keys);
@@ -366,8 +457,14 @@ internal sealed class SweeperActor : RoleActor
 
     private void Cancel(Driving driving, VoteSet blocking)
     {
-        driving.Driver.Cancel(blocking);
+        Abandon(driving, blocking);
         Leave(driving.Voter, blocking);
+    }
+
+    private void Abandon(Driving driving, VoteSet blocking)
+    {
+        driving.Driver.Cancel(blocking);
+        _offers.OnCancelled(driving.Voter.Id);
     }
 
     // Taking part.
@@ -413,7 +510,11 @@ internal sealed class SweeperActor : RoleActor
     {
         if (_conditions.ObjectionAt(Now) is not { } objection)
         {
-            (_state as Driving)?.Driver.Cancel(VoteSet.Empty);
+            if (_state is Driving driving)
+            {
+                Abandon(driving, VoteSet.Empty);
+            }
+
             Voter?.Leave();
             _state = new Following(SweepVoter.Join(_context, Self, first, Now));
             ScheduleTick();
@@ -447,7 +548,10 @@ internal sealed class SweeperActor : RoleActor
     {
         _failures += voter.HasFrozenKeys ? 1 : 0;
         voter.Leave();
-        (_state, _conditions.Blocking) = (IdleWithBackOff(), blocking);
+        var idle = IdleWithBackOff();
+        _state = idle;
+        _deletesResumeAt = idle.Until;
+        _conditions.Blocking = blocking;
     }
 
     /// <summary>The sweeps that have failed since that of the epoch <paramref name="Swept"/>.</summary>
