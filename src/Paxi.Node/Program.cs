@@ -12,9 +12,9 @@ if (RawArguments.WereReplaced(args))
 
 SocketDefaults.Prefer();
 RocksDbLibrary.IgnoreCurrentDirectory();
-if (args is [var subcommand, ..])
+if (args is [var subcommand, ..] && (StoreSubcommands.Has(subcommand) || subcommand == "backup"))
 {
-    ClientWarmUp.StartFor(subcommand);
+    ClientWarmUp.Start(isOnlyClient: StoreSubcommands.Has(subcommand));
 }
 
 return await PaxiCommandLine.RunAsync(args, CliContext.OfProcess());

@@ -22,9 +22,9 @@ internal static class ClientWarmUp
         """;
 
     /// <summary>Nothing waits for the work. A failure is ignored, because the command does not depend on it.</summary>
-    public static void StartFor(string subcommand)
+    /// <param name="isOnlyClient">Whether the subcommand never opens a journal.</param>
+    public static void Start(bool isOnlyClient)
     {
-        var isOnlyClient = StoreSubcommands.Has(subcommand);
         if (isOnlyClient)
         {
             // Akka compiles regular expressions and lambdas that a client hardly uses, so interpreting them is faster.
@@ -32,7 +32,7 @@ internal static class ClientWarmUp
             AppContext.SetSwitch(DynamicCodeSwitch, isEnabled: false);
         }
 
-        if ((isOnlyClient || subcommand == "backup") && Environment.ProcessorCount > 1)
+        if (Environment.ProcessorCount > 1)
         {
             _ = Task.Factory.StartNew(
                 Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
