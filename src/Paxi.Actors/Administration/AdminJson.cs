@@ -40,7 +40,8 @@ internal static class AdminJson
         JsonSerializer.Deserialize<T>(message.AsSpan(1), s_options) ?? ifNull;
 
     /// <summary>Lowering the level is safe, because commands take it from the status of the roles.</summary>
-    private static Epoch ForCommands(Epoch epoch) => epoch with { Level = Math.Min(epoch.Level, MaxSentLevel) };
+    private static Epoch ForCommands(Epoch epoch) =>
+        epoch with { Level = Math.Min(epoch.Level, MaxSentLevel), InitialState = null };
 
     private sealed class IdConverter : JsonConverter<ReplicaId>
     {

@@ -22,6 +22,7 @@ namespace Paxi.Actors.Administration;
 //   ReadLoss             LossQuery            LossReport
 //   RemoveLostZone       RemoveLostZone       ChangeEnded
 //   Bootstrap            [BootstrapRequest]   BootstrapAnswer
+//   UploadPart           UploadPart           BootstrapAnswer
 
 /// <summary>What <c>paxi status</c> shows of one replica.</summary>
 /// <param name="Epoch">The epoch in which the replica's roles run; null until they have started.</param>

@@ -49,7 +49,8 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
     /// <summary>Returns the reply. The work does not run on the caller's thread.</summary>
     public async Task<byte[]> ServeAsync(byte[] request, IActorRef sender)
     {
-        if (request.Length is 0 or > AdminWire.MaxRequestBytes || !Enum.IsDefined((AdminOperation)request[0]))
+        if (request.Length == 0 || !Enum.IsDefined((AdminOperation)request[0])
+            || request.Length > AdminWire.MaxBytesOf((AdminOperation)request[0]))
         {
             return AdminWire.Unsupported;
         }
@@ -63,15 +64,18 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
 
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var operation = (AdminOperation)request[0];
+
+            // An upload is accepted from the same machines as the request that uses it.
+            var checkedAs = operation == AdminOperation.UploadPart ? AdminOperation.Bootstrap : operation;
             var isLocalOnly =
-                start.Access?.IsLocalOnly(AdminWire.PermissionsFor(operation) ?? Permissions.Replicate) == true;
+                start.Access?.IsLocalOnly(AdminWire.PermissionsFor(checkedAs) ?? Permissions.Replicate) == true;
             if (isLocalOnly && !LocalMachine.Has(sender, own))
             {
                 return AdminWire.Failure(AdminOutcome.Forbidden, OpenAccess.Refusal);
             }
 
             // A cluster whose members may never change must still be created.
-            var changes = (operation, _changes) is (AdminOperation.Bootstrap, MemberChangeAccess.Off)
+            var changes = (checkedAs, _changes) is (AdminOperation.Bootstrap, MemberChangeAccess.Off)
                 ? MemberChangeAccess.Local
                 : _changes;
             return AdminWire.IsRestricted(operation) && !changes.Permits(operation, sender, own)
@@ -109,6 +113,16 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
             ? floors
             : throw new JsonException($"a floor must be from 0 to {StoreLimits.MaxBumpedRevision}");
 
+    private static UploadPart Checked(UploadPart part)
+    {
+        var state = part.State;
+        _ = Checked(new RaiseFloors(state.RevisionFloor, state.FenceFloor));
+        var hasHashes = InitialState.IsHash(state.Hash) && InitialState.IsHash(state.Source);
+        return hasHashes && state is { Level: >= Epoch.InitialStateLevel, Length: >= 0, Parts: > 0, QuotaBytes: >= 0 }
+            ? part
+            : throw new JsonException("it does not describe the keys of a restore");
+    }
+
     private static RemoveLostZone Checked(RemoveLostZone removal) =>
         removal.LockTimeToLive.TotalSeconds is >= 0 and <= RemoveLostZone.MaxSeconds
             ? removal
@@ -142,6 +156,7 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
             AdminOperation.RemoveLostZone => ChangeAsync(Checked(Read<RemoveLostZone>())),
             AdminOperation.Bootstrap =>
                 DoneAsync(_admin.BootstrapAsync(AdminJson.Read(request, BootstrapRequest.Instance))),
+            AdminOperation.UploadPart => DoneAsync(_admin.UploadAsync(Checked(Read<UploadPart>()))),
             _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };
 

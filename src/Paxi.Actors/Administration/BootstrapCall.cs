@@ -39,7 +39,8 @@ internal static class BootstrapCall
             var answer = await ask().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             hasProposed |= answer.State == BootstrapState.Proposed;
             lacksAnswer |= answer.State == BootstrapState.Unanswered;
-            if (answer.State is BootstrapState.Exists or BootstrapState.Unconfirmed || deadline.IsCancellationRequested)
+            var isFinal = answer.State is BootstrapState.Exists or BootstrapState.Unconfirmed or BootstrapState.Refused;
+            if (isFinal || deadline.IsCancellationRequested)
             {
                 return new BootstrapOutcome(answer, hasProposed, lacksAnswer);
             }

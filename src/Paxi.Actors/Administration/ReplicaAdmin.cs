@@ -60,6 +60,8 @@ internal sealed class ReplicaAdmin(IActorRef replica, TimeSpan timeout, Cancella
 
     public Task<BootstrapAnswer> BootstrapAsync(BootstrapRequest request) => AskAsync<BootstrapAnswer>(request);
 
+    public Task<BootstrapAnswer> UploadAsync(UploadPart part) => AskAsync<BootstrapAnswer>(part);
+
     public Task<QuotaChanged> ChangeQuotaAsync(ChangeQuota change) => AskAsync<QuotaChanged>(change);
 
     public Task<TransferResult> TransferLeadershipAsync(TransferLeadership request) =>

@@ -8,7 +8,7 @@ namespace Paxi.Actors.Epochs;
 /// </summary>
 internal sealed class EpochAdopter(
     IEpochHost host, EpochState state, EpochAcceptor acceptor, EpochProposer proposer, VoterLiveness liveness,
-    ReadLeases leases, RoleControl roles, ClusterIdConflicts conflicts, EpochActivator activator)
+    ReadLeases leases, RoleControl roles, ClusterIdConflicts conflicts, StagedState staged, EpochActivator activator)
 {
     /// <param name="isOwnProposal">Whether this replica's proposal has decided the epoch.</param>
     public void Adopt(Epoch epoch, bool isOwnProposal)
@@ -24,6 +24,7 @@ internal sealed class EpochAdopter(
         }
 
         var previous = state.IsNew ? state.Durable : state.Current;
+        var settled = state.IsNew ? staged.Settle(epoch) : [];
         state.Adopt(epoch);
         if (!conflicts.IsSuspended)
         {
@@ -34,6 +35,6 @@ internal sealed class EpochAdopter(
         leases.OnNewEpoch();
         acceptor.ResetAfter(epoch);
         proposer.OnNewEpoch();
-        host.Persist(EpochJournal.Adopted(previous, epoch, state.Self), epoch);
+        host.Persist([.. EpochJournal.Adopted(previous, epoch, state.Self), .. settled], epoch);
     }
 }

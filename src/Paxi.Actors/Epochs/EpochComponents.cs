@@ -45,7 +45,10 @@ internal sealed class EpochComponents
         var probe = new QuorumProbe(host, state, options, Journals, rules);
         var report = new LostJournalReport(state, options, store, changesMembers, Journals);
         Conflicts = new(host, state, options, configured, Journal, Journals, foreignPeers, Heartbeats, roles);
-        Bootstrap = new(host, state, options, Journal, Peers, Journals, Heartbeats, roles);
+        var staged = new StagedState(host, state, store, Journal, acceptor);
+        var limits = new InitialStateLimits(context, options);
+        Fetch = new(host, state, options, staged, limits);
+        Bootstrap = new(host, state, options, Journal, Peers, Journals, Heartbeats, roles, staged, limits, Fetch);
         Losses = new(host, state, context.Settings, quorumsOf, Peers);
         Timeout = new(host, state, options, rules);
         var readiness = new ChangeReadiness(host, state, Journals, rules, probe, context.ExpectedVoters);
@@ -54,7 +57,7 @@ internal sealed class EpochComponents
         Joiners = new(host, state, options, quorumsOf, Peers, Changer);
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
 
-        Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);
+        Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Fetch, Leases);
         Sweep = new(state);
         Floors = new(host, state, new QuorumProbe(host, state, options, Journals, rules));
         Upgrade = new(host, state, options, Journals, Heartbeats);
@@ -64,9 +67,11 @@ internal sealed class EpochComponents
             state, Proposer, Changer, Replacement, Bootstrap, Sweep, Upgrade, Floors, maintenance, Lift, Conflicts);
         Missed = new(host, state, options, store, roles);
         Activator = new(host, state, Peers, Heartbeats, roles, Conflicts, Removal, Changer, Missed);
-        var adopter = new EpochAdopter(host, state, acceptor, Proposer, Liveness, Leases, roles, Conflicts, Activator);
+        var adopter = new EpochAdopter(
+            host, state, acceptor, Proposer, Liveness, Leases, roles, Conflicts, staged, Activator);
         Learner = new(
-            host, state, store, changesMembers, Journal, Proposer, roles, Conflicts, Replacement, Missed, adopter);
+            host, state, store, changesMembers, Journal, Proposer, roles, Conflicts, Replacement, Missed, staged,
+            adopter);
     }
 
     public IEpochState State { get; }
@@ -92,6 +97,8 @@ internal sealed class EpochComponents
     public EpochProposer Proposer { get; }
 
     public ClusterIdConflicts Conflicts { get; }
+
+    public InitialStateFetch Fetch { get; }
 
     public ClusterBootstrap Bootstrap { get; }
 

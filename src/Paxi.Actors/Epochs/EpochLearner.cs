@@ -8,7 +8,7 @@ namespace Paxi.Actors.Epochs;
 internal sealed class EpochLearner(
     IEpochHost host, EpochState state, IJournalStore store, bool changesMembers, LocalJournal journal,
     EpochProposer proposer, RoleControl roles, ClusterIdConflicts conflicts, VoterReplacement replacement,
-    MissedSweeps missed, EpochAdopter adopter)
+    MissedSweeps missed, StagedState staged, EpochAdopter adopter)
 {
     /// <summary>Stores the configured epoch if the replica starts in it. Later starts use the stored one.</summary>
     public void Start()
@@ -29,7 +29,7 @@ internal sealed class EpochLearner(
 
         if (state.IsNew)
         {
-            LearnAsNew(from, epoch);
+            LearnAsNew(from, staged.FirstToAdopt(epoch));
         }
         else if (epoch.Members.Contains(state.Self) && !epoch.ListsJournal(state.Self, journal.Id))
         {

@@ -90,6 +90,9 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
                 Sender.Tell(_parts.Bootstrap.OnRequest(bootstrap));
                 _parts.Planner.Advance();
                 break;
+            case UploadPart part:
+                _parts.Bootstrap.OnUpload(part, ReplyToSender());
+                break;
             case FinishUpgrade:
                 _parts.Upgrade.OnRequest(ReplyToSender());
                 break;
@@ -174,6 +177,12 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
             case HistoryPage page:
                 _parts.Missed.OnPage(page);
                 break;
+            case InitialPartRequest request:
+                _parts.Fetch.OnRequest(request);
+                break;
+            case InitialPart part:
+                _parts.Fetch.OnPart(part);
+                break;
             case JournalSummary summary:
                 _parts.Conflicts.OnSummary(summary);
                 break;
@@ -222,6 +231,7 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
         _parts.Heartbeats.OnInterval(isChanging: _parts.Changer.IsActive);
         _parts.Activator.QueryUnconfirmed();
         _parts.Missed.FetchToJoin();
+        _parts.Fetch.OnInterval();
         _parts.Conflicts.QueryNeverJoined();
         _parts.Replacement.OnInterval();
         _parts.Conflicts.OnInterval();
@@ -277,6 +287,9 @@ internal sealed class EpochsActor : UntypedActor, IWithTimers
             case HistoryPage page when _parts.Missed.OnStored(page) is { } epoch:
                 _parts.Learner.Learn(page.From, epoch);
                 _parts.Activator.OnListsCopied();
+                break;
+            case StagedState.PartDurable part:
+                part.Continue();
                 break;
             case LocalJournal.IdStored:
                 _parts.Journal.MarkDurable();

@@ -54,10 +54,14 @@ internal sealed class AdminRequests(
             case ChangeMembers or FinishUpgrade or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message, phase, epoch);
                 break;
-            case BootstrapRequest when phase is WithEpochs { Epochs: var epochs }:
+            case BootstrapRequest { Restores: true } when phase is ChangingEpoch:
+                // A restore ends only when this founder has installed the keys.
+                actor.Sender.Tell(new BootstrapAnswer(BootstrapState.Waiting, $"{start.Self} is installing the keys"));
+                break;
+            case BootstrapRequest or UploadPart when phase is WithEpochs { Epochs: var epochs }:
                 epochs.Forward(message);
                 break;
-            case BootstrapRequest:
+            case BootstrapRequest or UploadPart:
                 actor.Sender.Tell(new BootstrapAnswer(BootstrapState.Waiting, $"{NotRunning}: {phase.Reason}"));
                 break;
             case RaiseFloors when !protocol.Promises.ErasesKeys:

@@ -31,7 +31,7 @@ namespace Paxi.Actors.Replicas;
 /// AwaitingLift    an epoch with a cluster ID and its level   Running; AwaitingVote if its vote is denied
 /// Running         a new epoch, or the denial of its vote     ChangingEpoch, or AwaitingVote
 /// ChangingEpoch   the old roles to stop, and their writes    Running; AwaitingVote if its vote is denied
-///                 or the writes of IProtocol.PrepareJournal
+///                 or the writes of a restore or of IProtocol.PrepareJournal
 /// Stopping        all children to stop                       Stopped
 /// Stopped         the pause before a restart, if any         OpeningJournal
 /// Failed          the time to retry, if any                  OpeningJournal
@@ -394,8 +394,10 @@ internal sealed class ReplicaActor : UntypedActor, IWithTimers
         IReadOnlyList<JournalWrite> writes;
         try
         {
-            writes = _start.Protocol.PrepareJournal(
-                _start.Store, _epoch, () => _contexts.CreateForJournal(_epoch, journal));
+            writes = InitialStateInstaller.NextBatch(_start) is [_, ..] restored
+                ? restored
+                : _start.Protocol.PrepareJournal(
+                    _start.Store, _epoch, () => _contexts.CreateForJournal(_epoch, journal));
         }
         catch (Exception damage) when (damage is JournalException or OutdatedMachineException)
         {

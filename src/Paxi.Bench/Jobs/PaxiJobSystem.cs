@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Bench.Processes;
+using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Jobs;
@@ -12,6 +13,8 @@ internal sealed class PaxiJobSystem(string algorithm, PaxiBuild build, string di
 {
     /// <summary>As in etcd, a second member then holds each write, and a linearizable read writes nothing.</summary>
     private const string WPaxosSettings = "grid.fz = 1\nread = leader";
+
+    private static readonly TimeSpan s_listenInterval = TimeSpan.FromMilliseconds(20);
 
     private LocalCluster? _cluster;
     private PaxiClient? _client;
@@ -23,22 +26,29 @@ internal sealed class PaxiJobSystem(string algorithm, PaxiBuild build, string di
 
     public override async Task CreateAsync(CancellationToken cancellationToken)
     {
-        await DisposeClusterAsync();
-        var settings = $"algorithm = {algorithm}\n{(algorithm == "wpaxos" ? WPaxosSettings : "")}";
-        _config = ClusterFile.Write(
-            Directory.CreateDirectory(DataDirectory).FullName, Members, nodes: 1, servesRest: true, settings);
-        var overrides = new SettingsOverrides { Journal = "disk", Data = Path.Combine(DataDirectory, "replicas") };
-        _cluster = LocalCluster.Start(_config, ClusterFile.Load(_config, overrides), build);
-        if (await Task.WhenAny(_cluster.Created, _cluster.Death).WaitAsync(cancellationToken) == _cluster.Death)
+        var cluster = await StartAsync(LocalCluster.Start);
+        if (await Task.WhenAny(cluster.Created, cluster.Death).WaitAsync(cancellationToken) == cluster.Death)
         {
-            throw await _cluster.Death;
+            throw await cluster.Death;
         }
     }
 
     public override async Task RestoreAsync(CancellationToken cancellationToken)
     {
-        await CreateAsync(cancellationToken);
+        var cluster = await StartAsync(LocalCluster.StartEmpty);
+        await cluster.WhileAliveAsync(UntilListeningAsync, cancellationToken);
         await RunCommandAsync(["restore", BackupFile], onLine: null, cancellationToken);
+
+        // The command fails at once if no replica has opened its port.
+        async Task<bool> UntilListeningAsync(CancellationToken cancellation)
+        {
+            while (await Listeners.FindNobodyAsync(cluster.Settings, cluster.Settings.Ids[0], cancellation) is not null)
+            {
+                await Task.Delay(s_listenInterval, cancellation);
+            }
+
+            return true;
+        }
     }
 
     public override Task ConnectAsync(CancellationToken cancellationToken)
@@ -108,5 +118,15 @@ internal sealed class PaxiJobSystem(string algorithm, PaxiBuild build, string di
     {
         string[] common = ["--config", _config, "--timeout", $"{JobRun.TimeoutSeconds}"];
         return FinishAsync(build.Start("paxi", [.. arguments, .. common], onLine), cancellationToken);
+    }
+
+    private async Task<LocalCluster> StartAsync(Func<string, PaxiSettings, PaxiBuild, LocalCluster> start)
+    {
+        await DisposeClusterAsync();
+        var settings = $"algorithm = {algorithm}\n{(algorithm == "wpaxos" ? WPaxosSettings : "")}";
+        _config = ClusterFile.Write(
+            Directory.CreateDirectory(DataDirectory).FullName, Members, nodes: 1, servesRest: true, settings);
+        var overrides = new SettingsOverrides { Journal = "disk", Data = Path.Combine(DataDirectory, "replicas") };
+        return _cluster = start(_config, ClusterFile.Load(_config, overrides), build);
     }
 }

@@ -15,11 +15,11 @@ internal sealed class LocalCluster : IAsyncDisposable
     private readonly CancellationTokenSource _disposed = new();
     private readonly TaskCompletionSource _created = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private LocalCluster(Func<ReplicaId, string> configOf, PaxiSettings settings, PaxiBuild build)
+    private LocalCluster(Func<ReplicaId, string> configOf, PaxiSettings settings, PaxiBuild build, bool bootstraps)
     {
         (Settings, _ids) = (settings, [.. settings.Ids.Order()]);
         Group = new ProcessGroup("replica", _ids.Length, index => Start(_ids[index], configOf(_ids[index]), build));
-        Death = Task.WhenAny(Group.Death, BootstrapAsync(_disposed.Token)).Unwrap();
+        Death = bootstraps ? Task.WhenAny(Group.Death, BootstrapAsync(_disposed.Token)).Unwrap() : Group.Death;
     }
 
     public PaxiSettings Settings { get; }
@@ -40,11 +40,15 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <param name="configPath">The file that <paramref name="settings"/> came from.</param>
     /// <param name="settings">Supplies the algorithm, the kind of journal and the data directory.</param>
     public static LocalCluster Start(string configPath, PaxiSettings settings, PaxiBuild build) =>
-        new(_ => configPath, settings, build);
+        new(_ => configPath, settings, build, bootstraps: true);
+
+    /// <summary>Starts replicas whose cluster the caller creates. <see cref="Created"/> never completes.</summary>
+    public static LocalCluster StartEmpty(string configPath, PaxiSettings settings, PaxiBuild build) =>
+        new(_ => configPath, settings, build, bootstraps: false);
 
     /// <summary>Starts all replicas, each with its own configuration file.</summary>
     public static LocalCluster Start(Func<ReplicaId, string> configOf, PaxiSettings settings, PaxiBuild build) =>
-        new(configOf, settings, build);
+        new(configOf, settings, build, bootstraps: true);
 
     public bool IsRunning(ReplicaId id) => Array.IndexOf(_ids, id) is >= 0 and var index && Group.IsRunning(index);
 

@@ -36,6 +36,9 @@ public sealed record Epoch
     /// <summary>The <see cref="Level"/> from which a sweep can erase the keys of a range delete.</summary>
     internal const int DeletingSweepsLevel = 8;
 
+    /// <summary>The <see cref="Level"/> from which the first epoch may have an <see cref="InitialState"/>.</summary>
+    internal const int InitialStateLevel = 8;
+
     private const int MinVoterBytes = 4;
 
     /// <summary>The format of an epoch with a placement. The format without one has no number.</summary>
@@ -43,6 +46,9 @@ public sealed record Epoch
 
     /// <summary>The format of an epoch with a <see cref="Level"/>.</summary>
     private const byte LevelFormat = 3;
+
+    /// <summary>The format of an epoch with an <see cref="InitialState"/>.</summary>
+    private const byte InitialStateFormat = 4;
 
     /// <exception cref="ArgumentException">
     /// There are no voters, a voter is listed twice, or the number is below 1.
@@ -98,6 +104,9 @@ public sealed record Epoch
     /// 5 or 6, which the voters raise to <see cref="LowestLevel"/> before they serve.
     /// </summary>
     internal int Level { get; init; }
+
+    /// <summary>In the first epoch of a restored cluster, the keys that its voters begin with; else null.</summary>
+    internal InitialState? InitialState { get; init; }
 
     /// <summary>
     /// Whether a membership change is in progress, so that a quorum needs both the old and the new voters.
@@ -192,7 +201,7 @@ public sealed record Epoch
         other is not null && Number == other.Number && Voters.SequenceEqual(other.Voters)
         && Before.SequenceEqual(other.Before) && Identity == other.Identity && Lineup == other.Lineup
         && Placement == other.Placement && PlacementBefore == other.PlacementBefore && Generation == other.Generation
-        && Level == other.Level;
+        && Level == other.Level && InitialState == other.InitialState;
 
     public override int GetHashCode() => HashCode.Combine(Number, Voters.Length, Before.Length);
 
@@ -225,6 +234,7 @@ public sealed record Epoch
     /// epoch := number, [0, header], voters, before, [identity, [in-sync set]]
     /// header := 2, placement, 0 | 1 placement-before, generation
     ///         | 3, level u8, sweep ID u64, 0 | 1 placement, 0 | 1 placement-before, generation
+    ///         | 4, initial state, and then as in format 3
     /// </code>
     /// </summary>
     internal void Write(WireWriter writer)
@@ -233,7 +243,8 @@ public sealed record Epoch
         if (Level > 0 || Placement is not null)
         {
             Write(writer, []);
-            writer.Byte(Level > 0 ? LevelFormat : PlacementFormat);
+            writer.Byte(InitialState is not null ? InitialStateFormat : Level > 0 ? LevelFormat : PlacementFormat);
+            InitialState?.Write(writer);
             if (Level > 0)
             {
                 writer.Byte(checked((byte)Level));
@@ -263,15 +274,16 @@ public sealed record Epoch
         var number = reader.VarInt();
         var voters = ReadIds(ref reader);
         var (placement, placementBefore, generation) = (default(Placement), default(Placement), KeyGeneration.First);
-        var level = 0;
+        var (level, initialState) = (0, default(InitialState));
         if (voters.IsEmpty)
         {
-            (level, var sweepId, var hasPlacement) = reader.Byte() switch
+            var format = reader.Byte();
+            initialState = format == InitialStateFormat ? InitialState.Read(ref reader) : null;
+            (level, var sweepId, var hasPlacement) = format switch
             {
                 PlacementFormat => (0, 0UL, true),
-                LevelFormat => (ReadLevel(ref reader), reader.UInt64(), reader.Bool()),
-                var format =>
-                    throw new WireFormatException($"the epoch has the unknown format {format}; upgrade this replica"),
+                LevelFormat or InitialStateFormat => (ReadLevel(ref reader), reader.UInt64(), reader.Bool()),
+                _ => throw new WireFormatException($"the epoch has the unknown format {format}; upgrade this replica"),
             };
             placement = hasPlacement ? Placement.Read(ref reader) : null;
             placementBefore = reader.Bool() ? Placement.Read(ref reader) : null;
@@ -292,6 +304,7 @@ public sealed record Epoch
                 PlacementBefore = placementBefore,
                 Generation = generation,
                 Level = level,
+                InitialState = initialState,
             };
         }
         catch (ArgumentException fault)

@@ -108,6 +108,11 @@ internal static class Inputs
     public static Option<string?> Config() =>
         new("--config") { Description = "the cluster's configuration file (default: cluster.hocon)", HelpName = "F" };
 
+    public static Option<bool> SingleVoter() => new("--single-voter")
+    {
+        Description = "state that the cluster is new, although only one initial voter can confirm it",
+    };
+
     public static Option<bool> Json(string help = "print the result as one JSON object") =>
         new("--json") { Description = help, Arity = ArgumentArity.Zero };
 

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+
 namespace Paxi.Node.Export;
 
 /// <summary>A file or pipe with an export, which is read twice: to check it, and to write its keys.</summary>
@@ -44,6 +46,13 @@ internal sealed class ExportSource(FileStream file) : IDisposable
 
             position++;
         });
+    }
+
+    /// <summary>The SHA-256 of the file, in hexadecimal.</summary>
+    public string Hash()
+    {
+        file.Position = 0;
+        return Convert.ToHexStringLower(SHA256.HashData(file));
     }
 
     /// <summary>

@@ -70,6 +70,10 @@ internal sealed class AcceptorActor : RoleActor
     /// <summary>While true, a restart would find an empty journal and assume that no lease was granted.</summary>
     private bool _isJournalEmpty;
 
+    /// <summary>A restart takes a journal with only the snapshot of a restore for an empty one.</summary>
+    private bool MayHaveOnlyInitialSnapshot =>
+        _log.Durable == InitialSnapshot.Slot && _log.Truncated == InitialSnapshot.Slot;
+
     /// <summary>The pending journal writes, except those of the log.</summary>
     private long _pendingWrites;
 
@@ -84,7 +88,8 @@ internal sealed class AcceptorActor : RoleActor
         _log = LogKeeper.Open(context, options.Log);
         var promised = Ballot.Max(PaxosJournal.ReadPromised(context.Store), _log.HighestBallot);
         _state = context.Epoch.IsJoint ? new Adopted(promised) : new Promised(promised);
-        _isJournalEmpty = _isNew = promised.IsZero && _log.Last == 0;
+        _isJournalEmpty = _isNew = promised.IsZero
+            && (_log.Last == 0 || (_log.Last == InitialSnapshot.Slot && InitialSnapshot.IsIn(context.Store)));
         _leases = new LeaseGrants(options.HasLeases ? options.LeaseDuration : TimeSpan.Zero);
         if (!_isNew && options.HasLeases)
         {
@@ -523,7 +528,7 @@ internal sealed class AcceptorActor : RoleActor
                 break;
             default:
                 _log.Handle(persisted);
-                _isJournalEmpty = _isJournalEmpty && _log.Durable == 0;
+                _isJournalEmpty = _isJournalEmpty && (_log.Durable == 0 || MayHaveOnlyInitialSnapshot);
                 break;
         }
     }

@@ -4,6 +4,8 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Detector;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
@@ -12,7 +14,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>Multi-Paxos with flexible quorums. PaxosMessages.cs describes the protocol.</summary>
-internal sealed class PaxosProtocol : IProtocol
+internal sealed class PaxosProtocol : IProtocol, IInstallsState
 {
     public string Name { get; init; } = "paxos";
 
@@ -56,6 +58,12 @@ internal sealed class PaxosProtocol : IProtocol
     public void RegisterMessages(WireRegistry registry) => PaxosWire.Register(registry);
 
     public void Replay(JournalReplay replay) => LogReplay.Run(replay, PaxosRoles.Log);
+
+    StateLayout IInstallsState.Layout => StateLayout.Snapshot;
+
+    IEnumerable<JournalWrite> IInstallsState.Install(
+        InitialState state, long number, ReadOnlyMemory<byte> part, KeyQuorums quorums) =>
+        InitialSnapshot.Install(state, number, part);
 
     public void Validate(ReplicaContext context) => _ = PaxosOptions.Create(context.Settings);
 

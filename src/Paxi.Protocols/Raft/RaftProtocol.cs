@@ -1,10 +1,13 @@
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Simple;
 
 namespace Paxi.Protocols.Raft;
 
 /// <summary>Raft. <see cref="RaftReplica"/> has the algorithm.</summary>
-public sealed class RaftProtocol() : SimpleProtocol<RaftReplica>("raft")
+public sealed class RaftProtocol() : SimpleProtocol<RaftReplica>("raft"), IInstallsState
 {
     /// <inheritdoc/>
     public override bool ChangesMembers => true;
@@ -19,4 +22,10 @@ public sealed class RaftProtocol() : SimpleProtocol<RaftReplica>("raft")
         ReplicaInvariant.Exclusive<RaftReplica>(
             "one leader in a term", static replica => replica.IsLeader ? replica.Term : null),
     ];
+
+    StateLayout IInstallsState.Layout => StateLayout.Snapshot;
+
+    IEnumerable<JournalWrite> IInstallsState.Install(
+        InitialState state, long number, ReadOnlyMemory<byte> part, KeyQuorums quorums) =>
+        InitialSnapshot.Install(state, number, part);
 }

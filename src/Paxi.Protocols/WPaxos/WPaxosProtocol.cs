@@ -17,7 +17,7 @@ namespace Paxi.Protocols.WPaxos;
 /// WPaxos (Ailijiang et al., TPDS 2020) and its variants, which run Multi-Paxos for each object. They differ in their
 /// quorums, and in whether the owners are fixed. WPaxosMessages.cs describes the protocol.
 /// </summary>
-internal sealed class WPaxosProtocol : IProtocol
+internal sealed class WPaxosProtocol : IProtocol, IInstallsState
 {
     private static readonly ProtocolPromises s_promises =
         new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true, Owners: true)
@@ -145,6 +145,12 @@ internal sealed class WPaxosProtocol : IProtocol
         : LossJournal.Prepare(store, epoch, context) is [_, ..] restored ? restored
         : SweepJournal.Prepare(store, epoch, context) is [_, ..] swept ? swept
         : CommitJournal.Prepare(store, epoch);
+
+    StateLayout IInstallsState.Layout => StateLayout.Objects;
+
+    IEnumerable<JournalWrite> IInstallsState.Install(
+        InitialState state, long number, ReadOnlyMemory<byte> part, KeyQuorums quorums) =>
+        InitialCheckpoints.Install(part, quorums);
 
     public void Replay(JournalReplay replay) => WPaxosReplay.Run(replay);
 

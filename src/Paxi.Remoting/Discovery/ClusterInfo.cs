@@ -75,7 +75,7 @@ internal sealed partial record ClusterInfo(
 
     public bool Serves(AdminOperation operation) => ServesAdmin || operation switch
     {
-        AdminOperation.Bootstrap => true,
+        AdminOperation.Bootstrap or AdminOperation.UploadPart => true,
         AdminOperation.Backup => ServesBackups,
         AdminOperation.ReadStatus or AdminOperation.ReadEpoch or AdminOperation.RaiseFloors => ServesRestores,
         _ => false,

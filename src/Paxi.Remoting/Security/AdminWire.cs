@@ -26,6 +26,9 @@ internal enum AdminOperation : byte
 
     /// <summary>Servers with a REST port offer this operation too.</summary>
     Bootstrap = 15,
+
+    /// <summary>Servers with a REST port offer this operation too.</summary>
+    UploadPart = 16,
 }
 
 /// <summary>How an <see cref="AdminOperation"/> ended. The numbers are part of the format.</summary>
@@ -69,9 +72,15 @@ internal static class AdminWire
 {
     public const int MaxRequestBytes = 64 << 10;
 
+    /// <summary>The longest part of a restore, in Base64.</summary>
+    private const int MaxUploadBytes = 3 << 20;
+
     /// <summary>The reply to an operation of a later release.</summary>
     public static byte[] Unsupported =>
         Failure(AdminOutcome.Unsupported, "its release does not support this request; upgrade it");
+
+    public static int MaxBytesOf(AdminOperation operation) =>
+        operation == AdminOperation.UploadPart ? MaxUploadBytes : MaxRequestBytes;
 
     /// <summary>The permission of the equivalent REST route. None means that any permission is enough.</summary>
     /// <returns>Null for an unknown operation.</returns>
@@ -82,6 +91,7 @@ internal static class AdminWire
         AdminOperation.ReadStatus => Permissions.Monitor,
         AdminOperation.ListKeys or AdminOperation.ReadRangeSnapshot or AdminOperation.Backup => Permissions.Read,
         AdminOperation.RaiseFloors => Permissions.Members,
+        AdminOperation.UploadPart => Permissions.Members | Permissions.Write,
         _ => IsRestricted(operation) ? Permissions.Members : null,
     };
 
@@ -119,7 +129,8 @@ internal static class AdminWire
     /// <summary>Whether <c>epochs.changes</c> applies to it.</summary>
     public static bool IsRestricted(AdminOperation operation) => operation is AdminOperation.ChangeMembers
         or AdminOperation.FinishUpgrade or AdminOperation.ChangeQuota or AdminOperation.TransferLeadership
-        or AdminOperation.ChangePlacement or AdminOperation.RemoveLostZone or AdminOperation.Bootstrap;
+        or AdminOperation.ChangePlacement or AdminOperation.RemoveLostZone or AdminOperation.Bootstrap
+        or AdminOperation.UploadPart;
 
     public static byte[] Failure(AdminOutcome outcome, string reason) =>
         [(byte)outcome, .. Encoding.UTF8.GetBytes(reason)];

@@ -119,11 +119,13 @@ public sealed class InterferenceTests
     [InlineData("shop/cart/highest")]
     public async Task A_denied_restore_that_wrote_a_key_or_a_marker_says_how_to_continue(string other)
     {
-        await _client.SetAsync(other, "0000000000000000001");
+        // The keys before "k" fill a batch, which succeeds.
+        string[] keys = other == "a" ? [.. Enumerable.Range(0, 128).Select(static number => $"a{number}")] : [other];
+        await Task.WhenAll(keys.Select(key => _client.SetAsync(key, "0000000000000000001")));
         await BackUpAsync();
         await _client.DeleteRangeAsync(KeyRange.All);
         _interceptor.Answer = static command =>
-            command is Set { Key: "k" or "shop/cart/highest" } ? Denied() : null;
+            command is Conditional batch && batch.Then.Any(static put => put is Put { Key: "k" }) ? Denied() : null;
 
         var run = await RunAsync($"restore {PathOf("file")}");
 

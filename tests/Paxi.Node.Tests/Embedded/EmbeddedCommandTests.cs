@@ -124,7 +124,8 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await ExpectInvalidAsync(AdminOperation.ChangePlacement, new { Epoch = 1, Placement = "AA==" });
         await ExpectInvalidAsync(AdminOperation.RemoveLostZone, new RemoveLostZone(2, TimeSpan.FromSeconds(-1)));
         await ExpectInvalidAsync(AdminOperation.ReadOwner, new OwnerRequest([]));
-        foreach (var operation in (AdminOperation[])[AdminOperation.ChangePlacement, AdminOperation.RemoveLostZone])
+        foreach (var operation in (AdminOperation[])
+            [AdminOperation.ChangePlacement, AdminOperation.RemoveLostZone, AdminOperation.UploadPart])
         {
             Assert.Equal(AdminOutcome.Forbidden, await SendFromElsewhereAsync(shop, operation, null));
         }
@@ -307,7 +308,8 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
     [Fact]
     public void Each_operation_needs_the_permission_of_its_REST_route()
     {
-        foreach (var operation in Enum.GetValues<AdminOperation>())
+        // The upload of a restore has no REST route.
+        foreach (var operation in Enum.GetValues<AdminOperation>().Except([AdminOperation.UploadPart]))
         {
             var route = operation switch
             {

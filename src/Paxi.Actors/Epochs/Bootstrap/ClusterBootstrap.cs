@@ -23,11 +23,14 @@ namespace Paxi.Actors.Epochs;
 // votes like the others, although it never proposes. The links accept only peers with the same list of voters, so a
 // decision shows that no voter on its own list was in a cluster. It votes with its new journal. If the epoch lists its
 // old one, it gets no vote in that epoch, and is replaced like any voter that has lost its journal.
+//
+// A restore creates a cluster in the same way, with a first epoch that names its keys (StagedState.cs).
 
 /// <summary>Decides when a replica whose journal has no epoch may propose the first one, or vote for it.</summary>
 internal sealed class ClusterBootstrap(
     IEpochHost host, IEpochState state, EpochOptions options, LocalJournal journal, EpochPeers peers,
-    MemberJournals journals, EpochHeartbeats heartbeats, RoleControl roles)
+    MemberJournals journals, EpochHeartbeats heartbeats, RoleControl roles, StagedState staged,
+    InitialStateLimits limits, InitialStateFetch fetch)
 {
     /// <summary>Replicas that start together, or beside a running cluster, need no warning for this long.</summary>
     private const int QuietIntervals = 10;
@@ -36,6 +39,9 @@ internal sealed class ClusterBootstrap(
 
     /// <summary>Whether a request has found all founders. The proposal is then repeated until it ends.</summary>
     private bool _isRequested;
+
+    /// <summary>The state that the last such request has asked for; null for an empty cluster.</summary>
+    private InitialState? _requestedState;
 
     /// <summary>Whether this replica is a founder that knows of no cluster.</summary>
     public bool MayVote => Role != BootstrapRole.None && state.Past is null && journal.IsDurable;
@@ -47,6 +53,8 @@ internal sealed class ClusterBootstrap(
         options is { HasSeedNodes: true, HowToBootstrap: not null } && state.Current.Voters.Length == 1;
 
     private BootstrapRole Role => state.FirstStart?.Role ?? BootstrapRole.None;
+
+    private int CommonLevel => state.Current.Voters.Min(voter => journals.LevelOf(voter, _startedAt) ?? 0);
 
     private IEnumerable<ReplicaId> Missing => state.Current.Voters.Where(
         voter => voter != state.Self && (journals.JournalOf(voter) == 0 || peers.NumberOf(voter) != 0));
@@ -70,11 +78,88 @@ internal sealed class ClusterBootstrap(
     /// <summary>Call <see cref="EpochPlanner.Advance"/> afterwards, which begins the proposal.</summary>
     public BootstrapAnswer OnRequest(BootstrapRequest request)
     {
+        if (FindObstacle(request.ConfirmsSingleVoter) is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        // After a vote, only the epoch of that vote can be decided, whatever this request asks for.
+        var initial = staged.Vote is { } vote ? vote.InitialState : request.State;
+        if (request.Restores && staged.Vote is null && !staged.Has(initial))
+        {
+            return AskForPart(initial);
+        }
+
+        if (Missing.Any())
+        {
+            return new(BootstrapState.Waiting, ExplainMissing());
+        }
+
+        if (initial?.Level > CommonLevel)
+        {
+            return new(BootstrapState.Refused, "an initial voter runs an older release, which cannot begin with the "
+                + "keys of a file; upgrade it, or run `paxi bootstrap` first");
+        }
+
+        (_isRequested, _requestedState) = (true, initial);
+        return new(BootstrapState.Proposed, $"not all of {string.Join(", ", state.Current.Voters)} have voted for the "
+            + "new cluster; each must keep running, and none may know of another cluster"
+            + (initial is null ? "" : ". A replica that cannot store the keys logs the reason"));
+    }
+
+    /// <param name="reply">Is called once. If the part is stored, that happens when it is durable.</param>
+    public void OnUpload(UploadPart part, Action<BootstrapAnswer> reply)
+    {
+        // Only the request that follows the upload needs the operator's confirmation.
+        if (FindObstacle(confirmsSingleVoter: true) is { } obstacle)
+        {
+            reply(obstacle);
+            return;
+        }
+
+        if (part.Number == 0 && limits.FindRefusal(part.State) is { } refusal)
+        {
+            reply(new(BootstrapState.Refused, refusal));
+            return;
+        }
+
+        var outcome = fetch.IsActive
+            ? PartOutcome.Unexpected
+            : staged.Add(part.State, part.Number, part.Bytes, () => reply(AskForPart(part.State)));
+        if (outcome != PartOutcome.Stored)
+        {
+            reply(outcome == PartOutcome.Damaged
+                ? new(BootstrapState.Refused, $"the keys that {state.Self} has received do not match their checksum")
+                : new(BootstrapState.Waiting, $"{state.Self} has restarted, or takes part in another restore"));
+        }
+    }
+
+    private BootstrapAnswer AskForPart(InitialState? wanted)
+    {
+        if (options.InitialLayout is null)
+        {
+            return new(BootstrapState.Refused, $"{state.Self} does not run the key-value store with a protocol that "
+                + "can begin with the keys of a file");
+        }
+
+        if (fetch.IsActive)
+        {
+            return new(BootstrapState.Waiting, $"{state.Self} is copying the keys of an earlier restore");
+        }
+
+        return staged.Has(wanted)
+            ? new(BootstrapState.Waiting, $"{state.Self} has stored the keys")
+            : new(BootstrapState.NeedsPart, $"{state.Self} lacks the keys") { NextPart = staged.NextPartOf(wanted) };
+    }
+
+    /// <returns>Null if this replica may propose the first epoch.</returns>
+    private BootstrapAnswer? FindObstacle(bool confirmsSingleVoter)
+    {
         if (!state.IsNew)
         {
             // The caller may stop the replicas as soon as it has the answer.
             return state.Durable is { } stored
-                ? BootstrapAnswer.Exists(stored.Identity?.Id ?? 0, stored)
+                ? BootstrapAnswer.Exists(stored.Identity?.Id ?? 0, stored) with { Source = staged.Decided?.Source }
                 : new(BootstrapState.Waiting, $"{state.Self} is storing the first epoch");
         }
 
@@ -89,7 +174,7 @@ internal sealed class ClusterBootstrap(
                 + "For a new cluster, ask an initial voter that was not started to join");
         }
 
-        if (IsLoneFounder && !request.ConfirmsSingleVoter)
+        if (IsLoneFounder && !confirmsSingleVoter)
         {
             return new(BootstrapState.Unconfirmed, $"{state.Self} is the only initial voter, so it cannot know whether "
                 + "it had a cluster whose other members still run. If it had one, check its volume, or wait until a "
@@ -97,19 +182,7 @@ internal sealed class ClusterBootstrap(
                 + "PaxiExtension.BootstrapSingleVoterAsync once");
         }
 
-        if (!journal.IsDurable)
-        {
-            return new(BootstrapState.Waiting, $"{state.Self} is creating its journal");
-        }
-
-        if (Missing.Any())
-        {
-            return new(BootstrapState.Waiting, ExplainMissing());
-        }
-
-        _isRequested = true;
-        return new(BootstrapState.Proposed, $"not all of {string.Join(", ", state.Current.Voters)} have voted for the "
-            + "new cluster; each must keep running, and none may know of another cluster");
+        return journal.IsDurable ? null : new(BootstrapState.Waiting, $"{state.Self} is creating its journal");
     }
 
     /// <summary>Checks whether to propose the first epoch. Otherwise it reports why the replica waits.</summary>
@@ -150,13 +223,25 @@ internal sealed class ClusterBootstrap(
             return null;
         }
 
+        // An upload may have replaced the requested state, or a founder may have restarted with an older release.
+        var initial = _requestedState;
+        if (initial is not null && (!staged.Has(initial) || initial.Level > CommonLevel))
+        {
+            return null;
+        }
+
         var voters = state.Current.Voters;
-        var commonLevel = voters.Min(voter => journals.LevelOf(voter, _startedAt) ?? 0);
         return new Epoch(1, voters)
         {
             Identity = journals.NewCluster(since: 1, voters),
             Placement = state.Current.Placement,
-            Level = options.SupportedLevel == 0 ? 0 : Math.Max(commonLevel, Epoch.LowestLevel),
+            Level = options.SupportedLevel == 0 ? 0 : Math.Max(CommonLevel, Epoch.LowestLevel),
+            InitialState = initial,
+            Generation = KeyGeneration.First with
+            {
+                RevisionFloor = initial?.RevisionFloor ?? 0,
+                FenceFloor = initial?.FenceFloor ?? 0,
+            },
         };
     }
 

@@ -9,6 +9,12 @@ internal sealed record BootstrapRequest : INoSerializationVerificationNeeded
 
     /// <summary>Whether the operator states that the only initial voter has never been in a cluster.</summary>
     public bool ConfirmsSingleVoter { get; init; }
+
+    /// <summary>Whether the caller is a restore, which must not create an empty cluster.</summary>
+    public bool Restores { get; init; }
+
+    /// <summary>The keys of that restore; null if the caller only asks whether a cluster exists.</summary>
+    public InitialState? State { get; init; }
 }
 
 /// <summary>The numbers go on the wire.</summary>
@@ -27,6 +33,12 @@ internal enum BootstrapState
 
     /// <summary>The request has had no effect, and needs <see cref="BootstrapRequest.ConfirmsSingleVoter"/>.</summary>
     Unconfirmed = 4,
+
+    /// <summary>The request has had no effect, and needs an <see cref="UploadPart"/>.</summary>
+    NeedsPart = 5,
+
+    /// <summary>The replica cannot begin with the state of the restore.</summary>
+    Refused = 6,
 }
 
 /// <param name="Text">Describes the cluster if it exists, and otherwise what is missing.</param>
@@ -37,6 +49,12 @@ internal sealed record BootstrapAnswer(BootstrapState State, string Text) : INoS
 
     /// <summary>Whether the cluster exists, but the replica has no place in it yet, as after a lost disk.</summary>
     public bool IsOutside { get; init; }
+
+    /// <summary>The number of the part that <see cref="BootstrapState.NeedsPart"/> asks for.</summary>
+    public long NextPart { get; init; }
+
+    /// <summary>The <see cref="InitialState.Source"/> of a cluster that a restore has created; else null.</summary>
+    public string? Source { get; init; }
 
     public static BootstrapAnswer Exists(ulong cluster, Epoch epoch) => new(
         BootstrapState.Exists,

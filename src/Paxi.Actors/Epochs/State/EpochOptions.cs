@@ -29,6 +29,9 @@ internal sealed record EpochOptions
     /// <summary>The highest <see cref="Epoch.Level"/> that this replica supports; 0 if its protocol has none.</summary>
     internal int SupportedLevel { get; init; }
 
+    /// <summary>The layout of the <see cref="InitialState"/> that the replica can install; null for none.</summary>
+    internal StateLayout? InitialLayout { get; init; }
+
     /// <summary>Whether a replica that has lost its journal may request a new vote for itself.</summary>
     public bool TakesRequests { get; init; } = true;
 

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Epochs;
 /// </summary>
 internal sealed class EpochVoter(
     IEpochHost host, IEpochState state, EpochAcceptor acceptor, EpochProposer proposer, EpochPeers peers,
-    EpochHeartbeats heartbeats, ClusterBootstrap bootstrap, ReadLeases leases)
+    EpochHeartbeats heartbeats, ClusterBootstrap bootstrap, InitialStateFetch fetch, ReadLeases leases)
 {
     /// <summary>How many requests were invalid, or arrived while this replica was not allowed to vote.</summary>
     public long Refused { get; private set; }
@@ -34,7 +34,8 @@ internal sealed class EpochVoter(
 
     public void OnAccept(EpochAccept accept)
     {
-        if (MayVote(accept.From, accept.Epoch.Number, accept.Ballot) && !leases.TryDefer(accept))
+        if (MayVote(accept.From, accept.Epoch.Number, accept.Ballot) && !fetch.TryDefer(accept)
+            && !leases.TryDefer(accept))
         {
             if (accept.Epoch != acceptor.Vote.Epoch)
             {

@@ -75,6 +75,11 @@ public sealed class JournalReplay
     {
         ArgumentNullException.ThrowIfNull(protocol);
         ArgumentNullException.ThrowIfNull(identity);
+        if (InitialStateJournal.IsInstalling(journal))
+        {
+            throw new JournalException("the replica has not finished a restore; start it, or use the restored file");
+        }
+
         try
         {
             var replay = new JournalReplay(journal, identity);

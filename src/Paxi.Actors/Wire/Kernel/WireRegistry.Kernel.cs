@@ -40,6 +40,12 @@ public sealed partial class WireRegistry
             LevelSupported.Register(registry, RangeWire.FreeTag(registry));
         }
 
+        if (IInstallsState.Of(protocol) is not null)
+        {
+            InitialPartRequest.Register(registry, RangeWire.FreeTag(registry));
+            InitialPart.Register(registry, RangeWire.FreeTag(registry));
+        }
+
         return registry;
     }
 }

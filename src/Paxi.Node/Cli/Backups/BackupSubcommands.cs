@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
-using System.Text.Json;
 using Paxi.Actors.Clients;
-using Paxi.Node.Backups;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 
@@ -106,6 +104,7 @@ internal static class BackupSubcommands
             Description = "restore even if the cluster has keys, for example to resume an interrupted restore",
         };
         var verify = new Option<bool>("--verify") { Description = "only check the file; this needs no cluster" };
+        var singleVoter = Inputs.SingleVoter();
         var timeToLive = LeaseImport.CreateOption();
         var common = new CommonOptions();
         var subcommand = new Subcommand(
@@ -115,6 +114,9 @@ internal static class BackupSubcommands
             InShell = false,
             Notes =
             [
+                "If the replicas wait for their bootstrap, this command creates the cluster, as paxi bootstrap does. "
+                + "With paxos, raft and wpaxos, that cluster has all keys of a backup or an export from its start, and "
+                + "the command can be repeated after any failure. A running cluster gets the keys as in an import.",
                 "The format and checksum are verified before anything is written. Each lease starts again with its "
                 + "full TTL. A lock that is held in the cluster keeps its holder.",
                 "If the protocol has a total order, new revisions and fencing tokens are higher than those of "
@@ -126,35 +128,20 @@ internal static class BackupSubcommands
                 + "which needs a total order, as in paxos. "
                 + "A cluster to which clients have written is refused, even with --overwrite.",
                 "Exit status: 0 success, 1 failed or the cluster already has keys, 2 the file is truncated or damaged, "
-                + "3 unknown whether the last keys were written.",
+                + "3 unknown whether the cluster was created, or the last keys were written.",
             ],
         };
         subcommand.Add(file);
-        common.AddTo(subcommand, overwrite, verify, timeToLive);
+        common.AddTo(subcommand, overwrite, verify, timeToLive, singleVoter);
         subcommand.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);
             try
             {
                 using var input = await OpenAsync(context, path, cancellation);
-                var restore = await Files.LoadAsync(
-                    () => Prepare(context, cluster, input, parsed.GetValue(timeToLive), cancellation), cancellation);
-                return await StoreCall.RunAsync(context, common, parsed, cluster, async call =>
-                {
-                    var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
-                    if (!parsed.GetValue(overwrite)
-                        && await ClusterKeys.AnyKeyAsync(call, cluster, cancellation) is { } key)
-                    {
-                        return call.NotDone(Outcome.Failed, "failed, without effect",
-                            $"the cluster already has keys, such as {Inputs.Quote(key)}; restore into a new one"
-                            + (input.IsOfEtcd
-                                ? ", or use --overwrite to resume an interrupted restore"
-                                : ", or use --overwrite"));
-                    }
-
-                    await AbsentVoters.WarnAsync(context, cluster, cancellation);
-                    return await restore(call, protocol);
-                }, cancellation);
+                var choices = new RestoreChoices(
+                    parsed.GetValue(overwrite), parsed.GetValue(singleVoter), parsed.GetValue(timeToLive));
+                return await RestoreAsync(context, common, parsed, cluster, input, choices, cancellation);
             }
             catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
             {
@@ -170,39 +157,60 @@ internal static class BackupSubcommands
         return subcommand;
     }
 
-    /// <summary>Checks the whole file, and returns the function that writes it to a cluster.</summary>
-    private static Func<StoreCall, ClusterProtocol, Task<int>> Prepare(
-        CliContext context, IClusterAccess cluster, RestoreInput input, TimeSpan? timeToLive,
-        CancellationToken cancellation)
+    private static async Task<int> RestoreAsync(
+        CliContext context, CommonOptions common, ParseResult parsed, IClusterAccess cluster, RestoreInput input,
+        RestoreChoices choices, CancellationToken cancellation)
     {
-        if (input.IsOfEtcd)
+        var snapshot = input.IsOfEtcd ? await Files.LoadAsync(input.ReadSnapshot, cancellation) : null;
+        var export = input.IsOfEtcd ? null : await Files.LoadAsync(
+            () => new ExportRestore(context, cluster, input.OpenExport(), choices.TimeToLive, cancellation),
+            cancellation);
+        var report = StoreCall.Create(context, common, parsed, cancellation);
+        var founder = new FounderClient(cluster, cancellation);
+        var creation = new ClusterCreation(founder, choices.ConfirmsSingleVoter, report.Timeout, cancellation);
+        try
         {
-            var snapshot = input.ReadSnapshot();
-            return async (call, protocol) =>
+            if (await founder.FindWaitingAsync() is { } waiting)
             {
-                await RestoreQuota.CheckAsync(cluster, RestoreQuota.NeededBy(snapshot, protocol), cancellation);
-                return await new EtcdRestore(context, call, snapshot, cancellation).RunAsync(protocol);
-            };
+                if (export is null || ExportRestore.LayoutFor(waiting) is null)
+                {
+                    await creation.CreateEmptyAsync();
+                }
+                else if (await export.CreateClusterAsync(report, waiting, creation, founder) is { } status)
+                {
+                    return status;
+                }
+            }
+        }
+        catch (PaxiException fault)
+        {
+            return fault.Reply.Outcome == Outcome.Failed
+                ? report.NotDone(fault.Reply)
+                : report.NotDone(Outcome.Unknown, "unknown whether it took effect", fault.Reply.Error);
         }
 
-        var source = input.OpenExport();
-        var summary = source.Check();
-        var placement = SavedPlacement.Of(summary);
-        return async (call, protocol) =>
+        return await StoreCall.RunAsync(context, common, parsed, cluster, WriteAsync, cancellation);
+
+        async Task<int> WriteAsync(StoreCall call)
         {
-            if (summary.Limits is { } limits)
+            var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
+            if (!choices.Overwrites && await ClusterKeys.AnyKeyAsync(call, cluster, cancellation) is { } key)
             {
-                var hasHistory = protocol.HasTotalOrder && limits.HistoryBytes is not null;
-                var current = await ClusterLimits.ReadAsync(call, cluster, hasHistory, cancellation);
-                ClusterLimits.ReportDifferences(context.Error, limits, current);
+                var repeated = export is null ? null : await export.TryReportRepeatedAsync(call, creation);
+                return repeated ?? call.NotDone(Outcome.Failed, "failed, without effect",
+                    $"the cluster already has keys, such as {Inputs.Quote(key)}; restore into a new one, or use "
+                    + (export is null ? "--overwrite to resume an interrupted restore" : "--overwrite"));
             }
 
-            var preparation = new RestorePreparation(context, cluster, protocol, summary, source);
-            preparation.CheckFile(timeToLive);
-            var lockFloor = await preparation.BeforeRestoreAsync(call, placement, cancellation);
-            var holders = await preparation.CreateHolderImportAsync(call, lockFloor, timeToLive, cancellation);
-            return await RestoreAsync(context, call, source, summary, holders, lockFloor, preparation, cancellation);
-        };
+            await AbsentVoters.WarnAsync(context, cluster, cancellation);
+            if (export is not null)
+            {
+                return await export.WriteAsync(call, protocol);
+            }
+
+            await RestoreQuota.CheckAsync(cluster, RestoreQuota.NeededBy(snapshot!, protocol), cancellation);
+            return await new EtcdRestore(context, call, snapshot!, cancellation).RunAsync(protocol);
+        }
     }
 
     private static UsageException Refusal(string path, Exception problem) => ExportSubcommands.Refusal(
@@ -250,63 +258,10 @@ internal static class BackupSubcommands
         });
     }
 
-    /// <summary>Writes the file's keys. Ordinary keys use <see cref="Set"/>, which every protocol supports.</summary>
-    private static async Task<int> RestoreAsync(
-        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, HolderImport holders,
-        LockFloor? lockFloor, RestorePreparation preparation, CancellationToken cancellation)
-    {
-        var written = 0L;
-        var markers = new JournalMarkers(context, call, cancellation);
-        if (lockFloor is null && await markers.SetAsync(source.Needs) is { } markerFailure)
-        {
-            return Stopped(markerFailure);
-        }
-
-        var window = new WriteWindow(summary.Keys, batch => batch.Select(entry => new StartedWrite(WriteAsync(entry))));
-        var stop = await window.WriteAsync(source);
-        written = window.Done - holders.Skipped;
-        await preparation.FinishAsync(cancellation);
-        if (stop is not null)
-        {
-            return Stopped(stop);
-        }
-
-        if (await markers.RemoveAsync() is { } removalFailure)
-        {
-            return Stopped(removalFailure);
-        }
-
-        return call.Done($"restored {Keys(written)}{holders.Summary}", WriteCounts);
-
-        Task<Reply> WriteAsync(ExportedKey entry) =>
-            HolderImport.Takes(entry) ? holders.WriteAsync(entry) : SendAsync(new Set(entry.Key, entry.Value));
-
-        Task<Reply> SendAsync(Paxi.Actors.Clients.Command command) => RepeatedWrite.SendAsync(
-            () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation);
-
-        int Stopped(Reply reply)
-        {
-            var all = Keys(summary.Keys);
-            if (reply is { Outcome: Outcome.Failed, FailureKind: FailureKind.PermissionDenied }
-                && written == 0 && !markers.HasWritten)
-            {
-                return call.Stopped(reply.Outcome, written, all, reply.Error, WriteCounts);
-            }
-
-            return call.Stopped(reply.Outcome, written, all, RestoreAdvice.After(reply), WriteCounts);
-        }
-
-        void WriteCounts(Utf8JsonWriter json)
-        {
-            json.WriteNumber("restored", written);
-            json.WriteNumber("leased", summary.Leased);
-            json.WriteNumber("locks", holders.SkippedOfLocks);
-            json.WriteNumber("skipped", holders.Skipped);
-        }
-    }
-
     private static string Keys(long count) => BackupFile.Keys(count);
 
     private static Task<RestoreInput> OpenAsync(CliContext context, string path, CancellationToken cancellation) =>
         Files.LoadAsync(() => new RestoreInput(path, context.InputFor(path)), cancellation);
+
+    private sealed record RestoreChoices(bool Overwrites, bool ConfirmsSingleVoter, TimeSpan? TimeToLive);
 }

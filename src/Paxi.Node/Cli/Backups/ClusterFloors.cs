@@ -103,15 +103,21 @@ internal sealed class ClusterFloors(IClusterAccess cluster, Dictionary<ReplicaId
     {
         var now = DateTimeOffset.UtcNow;
         var (revision, fence) = (Math.Max(knownRevision, HighestRevisionFloor), Math.Max(knownFence, Newest!.Fence));
-        var wanted = new RaiseFloors(ClockFloor.RoundUp(ClockFloor.Above(revision, now)), ClockFloor.Above(fence, now));
-        var raised = await ConfirmAsync(wanted, timeout ?? s_timeout, cancellation);
+        var raised = await ConfirmAsync(Choose(revision, fence, now), timeout ?? s_timeout, cancellation);
         WarnIfAhead(context, Math.Max(revision, fence), now);
-        _roundedFloor = ClockFloor.IsAhead(revision, now) ? 0 : wanted.Revision;
         return raised;
     }
 
+    /// <summary>The floors at that time, or above these numbers.</summary>
+    public RaiseFloors Choose(long revision, long fence, DateTimeOffset now)
+    {
+        var wanted = new RaiseFloors(ClockFloor.RoundUp(ClockFloor.Above(revision, now)), ClockFloor.Above(fence, now));
+        _roundedFloor = ClockFloor.IsAhead(revision, now) ? 0 : wanted.Revision;
+        return wanted;
+    }
+
     /// <summary>
-    /// Waits for about a second at most, until the clock has passed the floor that <see cref="RaiseAsync"/> rounded
+    /// Waits for about a second at most, until the clock has passed the floor that <see cref="Choose"/> rounded
     /// up. A command must not end earlier, or the next one could choose the same floor.
     /// </summary>
     public async Task UntilClockPassesAsync(CancellationToken cancellationToken)

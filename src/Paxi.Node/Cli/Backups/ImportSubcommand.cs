@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
-using Paxi.Actors.Store;
 using Paxi.Node.Common;
 using Paxi.Node.Export;
 
@@ -70,73 +68,27 @@ internal static class ImportSubcommand
         CliContext context, IClusterAccess cluster, StoreCall call, ExportSource source, ExportSummary summary,
         TimeSpan? timeToLive, bool keepsRevisions, CancellationToken cancellation)
     {
-        var written = 0L;
-        HolderImport? holders = null;
-        var markers = new JournalMarkers(context, call, cancellation);
+        var counts = ImportCounts.None;
         try
         {
             var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
-            var hasNoOrder = !protocol.HasTotalOrder;
             var preparation = new RestorePreparation(context, cluster, protocol, summary, source);
             preparation.CheckFile(timeToLive);
             var floor = await preparation.BeforeImportAsync(call, keepsRevisions, cancellation);
-            holders = await preparation.CreateHolderImportAsync(call, floor, timeToLive, cancellation);
-            if (!hasNoOrder && await markers.SetAsync(source.Needs) is { } markerFailure)
-            {
-                throw StoreClient.Fault(markerFailure);
-            }
-
-            Task<Reply> WriteAloneAsync(ExportedKey entry) => HolderImport.Takes(entry)
-                ? holders.WriteAsync(entry)
-                : SendAsync(OffsetImport.CommandFor(entry, DateTimeOffset.UtcNow));
-
-            bool IsOrdinary(ExportedKey entry) =>
-                !HolderImport.Takes(entry) && (hasNoOrder || !OffsetImport.Takes(entry));
-
-            // Without a total order, a transaction moves its keys to one owner, and cannot span placement rules.
-            var keysInCommand = hasNoOrder ? 1 : WriteWindow.KeysPerBatch;
-            var window = new WriteWindow(summary.Keys, batch =>
-            [
-                .. batch.Where(IsOrdinary).Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
-                    .Select(puts => new StartedWrite(SendAsync(new Conditional([], puts, [])), puts.Length)),
-                .. batch.Where(entry => !IsOrdinary(entry)).Select(entry => new StartedWrite(WriteAloneAsync(entry))),
-            ]);
-            var stop = await window.WriteAsync(source);
-            written = window.Done - Skipped();
+            var import = await preparation.CreateImportAsync(call, floor, timeToLive, cancellation);
+            var stop = await import.RunAsync();
+            counts = import.Counts;
             await preparation.FinishAsync(cancellation);
-            if (stop is not null)
-            {
-                throw StoreClient.Fault(stop);
-            }
-
-            if (await markers.RemoveAsync() is { } removalFailure)
-            {
-                throw StoreClient.Fault(removalFailure);
-            }
+            return stop is null ? call.Done($"imported {counts.Written}{counts.Summary}", WriteCounts) : Stopped(stop);
         }
         catch (PaxiException fault)
         {
-            return Stopped(fault.Reply.Outcome, fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoOrder }
-                ? $"{fault.Reply.Error}; paxi restore writes such a file into any protocol"
-                : fault.Reply.Error);
+            return Stopped(fault.Reply);
         }
 
-        return call.Done($"imported {written}{holders.Summary}", WriteCounts);
+        int Stopped(Reply reply) =>
+            call.Stopped(reply.Outcome, counts.Written, $"{summary.Keys} keys", reply.Error, WriteCounts);
 
-        long Skipped() => holders?.Skipped ?? 0;
-
-        Task<Reply> SendAsync(Conditional command) =>
-            call.Client.SendAsync(command with { Timeout = call.Timeout, Mode = ReadMode.Log }, cancellation);
-
-        int Stopped(Outcome outcome, string? error) =>
-            call.Stopped(outcome, written, $"{summary.Keys} keys", error, WriteCounts);
-
-        void WriteCounts(Utf8JsonWriter json)
-        {
-            json.WriteNumber("imported", written);
-            json.WriteNumber("leased", summary.Leased);
-            json.WriteNumber("locks", holders?.SkippedOfLocks ?? 0);
-            json.WriteNumber("skipped", Skipped());
-        }
+        void WriteCounts(Utf8JsonWriter json) => counts.Write(json, "imported", summary);
     }
 }

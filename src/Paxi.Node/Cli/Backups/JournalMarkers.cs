@@ -11,7 +11,8 @@ namespace Paxi.Node.Cli;
 /// <see cref="RestoreMarker"/> key until all keys are written. A query would otherwise treat the events that have not
 /// arrived yet as deleted.
 /// </summary>
-internal sealed class JournalMarkers(CliContext context, StoreCall call, CancellationToken cancellation)
+internal sealed class JournalMarkers(
+    CliContext context, Func<Command, Task<Reply>> send, CancellationToken cancellation)
 {
     private readonly List<string> _removable = [];
 
@@ -78,6 +79,5 @@ internal sealed class JournalMarkers(CliContext context, StoreCall call, Cancell
 
     private static string Reason(Reply reply) => ValueText.Escape(reply.Error ?? "");
 
-    private Task<Reply> SendAsync(KeyCommand command) =>
-        RepeatedWrite.SendAsync(() => call.SendAsync(command), cancellation);
+    private Task<Reply> SendAsync(KeyCommand command) => RepeatedWrite.SendAsync(() => send(command), cancellation);
 }

@@ -12,8 +12,11 @@ namespace Paxi.Node.Cli;
 /// Restores keys that had a lease. Each lease starts again with its full time to live and its ID, so a holder that
 /// still runs can renew it. A key that has another lease by now belongs to that lease's holder, and is not changed.
 /// </summary>
+/// <param name="send">Sends a command once.</param>
 /// <param name="assumed">The time to live of a lease for which the file has none, except for a lock.</param>
-internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? assumed, CancellationToken cancellation)
+internal sealed class LeaseImport(
+    Func<Paxi.Actors.Clients.Command, Task<Reply>> send, bool hasTotalOrder, TimeSpan? assumed,
+    CancellationToken cancellation)
 {
     /// <summary>The leases that this command has started, each with its ID in the cluster.</summary>
     private readonly ConcurrentDictionary<SavedLease, long> _started = new();
@@ -92,10 +95,10 @@ internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? 
 
         var put = new Put(entry.Key, entry.Value) { Lease = id };
         put = hasTotalOrder ? put : KeyLeases.Starting(put, id);
-        var reply = await SendAsync(new Conditional(when, [put], []));
+        var reply = await send(new Conditional(when, [put], []));
         if (reply.Store is ConditionalResult { Succeeded: false })
         {
-            reply = await SendAsync(new Conditional([HasLease(entry.Key, id)], [put], []));
+            reply = await send(new Conditional([HasLease(entry.Key, id)], [put], []));
         }
 
         return Repeatable(reply);
@@ -120,17 +123,17 @@ internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? 
         // Converted files have IDs such as 1, which may belong to a lease with another time to live or another user.
         foreach (var id in (long[])[lease.Id, SavedLease.IdFor($"{lease.Id} {lease.TimeToLive.Ticks}")])
         {
-            var reply = await SendAsync(new GrantLease(lease.TimeToLive) { Id = id });
+            var reply = await send(new GrantLease(lease.TimeToLive) { Id = id });
             if (reply.Store is not StoreRefusal { Fault: StoreFault.LeaseExists })
             {
                 return (reply, id);
             }
 
-            reply = await SendAsync(new GetLease(id) { Mode = ReadMode.Log });
+            reply = await send(new GetLease(id) { Mode = ReadMode.Log });
             if (reply.Store is LeaseResult found
                 && (acceptsAnyTimeToLive || AreEqual(found.TimeToLive, lease.TimeToLive)))
             {
-                return (await SendAsync(new RenewLeases([id])), id);
+                return (await send(new RenewLeases([id])), id);
             }
 
             if (reply.Store is not (LeaseResult or StoreRefusal { Fault: StoreFault.Denied }))
@@ -142,7 +145,4 @@ internal sealed class LeaseImport(StoreCall call, bool hasTotalOrder, TimeSpan? 
         var error = $"the cluster has another lease with the ID {lease.Id:x}; change that ID in the file";
         return (Replies.Failed(error), lease.Id);
     }
-
-    private Task<Reply> SendAsync(StoreCommand command) =>
-        call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation);
 }

@@ -1,5 +1,9 @@
+using Paxi.Actors.Administration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.Common;
@@ -25,6 +29,9 @@ internal sealed class RestorePreparation(
 
     /// <summary>Whether it is a restore, or an import into a new, empty cluster.</summary>
     private bool _isIntoNewCluster;
+
+    /// <summary>Whether a cluster with a total order is known to have <c>store.revisions = off</c>.</summary>
+    private bool _hasRevisionsOff;
 
     /// <summary>When the backup ended, in microseconds since 1970; null if the file does not say.</summary>
     private long? SavedAt => summary.Origin?.Time;
@@ -82,21 +89,47 @@ internal sealed class RestorePreparation(
     /// <param name="floor">The result of <see cref="BeforeRestoreAsync"/> or <see cref="BeforeImportAsync"/>.</param>
     /// <param name="timeToLive">As for <see cref="CheckFile"/>.</param>
     /// <exception cref="PaxiFailedException">The cluster has not answered.</exception>
-    public async Task<HolderImport> CreateHolderImportAsync(
+    public async Task<KeyImport> CreateImportAsync(
         StoreCall call, LockFloor? floor, TimeSpan? timeToLive, CancellationToken cancellation)
     {
-        var leases = new LeaseImport(call, protocol.HasTotalOrder, timeToLive, cancellation);
-        var locks = new LockImport(
-            command => RepeatedWrite.SendAsync(
-                () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation),
-            floor);
-        return new(_needs.Locks, leases, locks, floor)
+        _hasRevisionsOff |= protocol.HasTotalOrder && _needs.Locks.HasHeldRecords
+            && await ClusterProtocol.HasRevisionsOffAsync(call, cluster, cancellation);
+        return CreateImport(
+            command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), floor, timeToLive,
+            cancellation);
+    }
+
+    /// <summary>
+    /// Creates an empty store with raised revisions and fencing tokens, and the import that fills it. This replaces
+    /// <see cref="BeforeRestoreAsync"/> for a cluster that does not exist yet.
+    /// </summary>
+    /// <param name="settings">The settings of the replicas.</param>
+    public (InitialStore Store, KeyImport Import) CreateInitialImport(
+        StateLayout layout, PaxiSettings settings, TimeSpan? timeToLive, CancellationToken cancellation)
+    {
+        _isIntoNewCluster = true;
+        var now = DateTimeOffset.UtcNow;
+        var revision = protocol.HasTotalOrder
+            ? Math.Max(OldRevision, OldFence)
+            : Math.Max(OldRevision, settings.Section.GetLong(StoreBodies.RevisionFloorSetting));
+        ClusterFloors.WarnIfAhead(context, Math.Max(revision, OldFence), now);
+        _floors = protocol.HasTotalOrder ? null : new ClusterFloors(cluster, []);
+        var floors = _floors?.Choose(revision, OldFence, now);
+        var store = new InitialStore(
+            layout, ReplicaHost.CreateStore(settings), settings.Section, floors ?? new RaiseFloors(0, 0));
+        if (floors is null && store.Execute(new BumpRevision(ClockFloor.Above(revision, now))) is { Error: { } error })
         {
-            ConvertsRecords = protocol.HasTotalOrder && _needs.Locks.HasHeldRecords
-                && !await ClusterProtocol.HasRevisionsOffAsync(call, cluster, cancellation),
-            IsClusterInUse = !_isIntoNewCluster,
-            SavedRevision = summary.Revision,
-        };
+            throw Failed($"revisions and fencing tokens cannot be raised above those of the old cluster: {error}");
+        }
+
+        var lockFloor = floors is null ? null : new LockFloor(floors.Fence, SavedAt);
+        return (store, CreateImport(ExecuteAsync, lockFloor, timeToLive, cancellation));
+
+        Task<Reply> ExecuteAsync(Command command)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            return Task.FromResult(store.Execute(command));
+        }
     }
 
     /// <summary>Checks the quota, reports a different placement, and raises the revisions and fencing tokens.</summary>
@@ -152,6 +185,24 @@ internal sealed class RestorePreparation(
     /// <summary>Call this after the writes, during which the clock usually passes the raised floor.</summary>
     public Task FinishAsync(CancellationToken cancellationToken) =>
         _floors?.UntilClockPassesAsync(cancellationToken) ?? Task.CompletedTask;
+
+    private KeyImport CreateImport(
+        Func<Command, Task<Reply>> send, LockFloor? floor, TimeSpan? timeToLive, CancellationToken cancellation)
+    {
+        var hasRevisionsInOrder = protocol.HasTotalOrder && !_hasRevisionsOff;
+        var leases = new LeaseImport(send, protocol.HasTotalOrder, timeToLive, cancellation);
+        var locks = new LockImport(command => RepeatedWrite.SendAsync(() => send(command), cancellation), floor);
+        var holders = new HolderImport(_needs.Locks, leases, locks, floor)
+        {
+            ConvertsRecords = hasRevisionsInOrder && _needs.Locks.HasHeldRecords,
+            IsClusterInUse = !_isIntoNewCluster,
+            SavedRevision = summary.Revision,
+        };
+        return new(context, send, protocol, source, summary, holders, cancellation)
+        {
+            WritesBatches = hasRevisionsInOrder,
+        };
+    }
 
     private async Task<(bool IsNew, bool IsBehind)> CompareRevisionAsync(StoreCall call, CancellationToken cancellation)
     {
@@ -297,6 +348,7 @@ internal sealed class RestorePreparation(
         if (reply.Store is StoreRefusal && await ClusterProtocol.HasRevisionsOffAsync(call, cluster, cancellation))
         {
             RequireLeases(areSupported: false);
+            _hasRevisionsOff = true;
             return;
         }
 

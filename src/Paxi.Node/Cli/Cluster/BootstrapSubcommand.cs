@@ -17,10 +17,7 @@ internal static class BootstrapSubcommand
     {
         var (config, at, json) = (Inputs.Config(), AtOption.Create(), Inputs.Json());
         var timeout = Inputs.Timeout("how many seconds to wait for the initial voters (default: 60)");
-        var singleVoter = new Option<bool>("--single-voter")
-        {
-            Description = "state that the cluster is new, although only one initial voter can confirm it",
-        };
+        var singleVoter = Inputs.SingleVoter();
         var credentials = new CredentialOptions();
         var subcommand = new Subcommand(
             Name, HelpGroup.Run, "Create a cluster of running, empty replicas", $"paxi {Name}")

@@ -298,6 +298,8 @@ public sealed class WPaxosWireTests : IDisposable
             new PartialHeartbeat(new PeerHeartbeat(s_from, 3, ulong.MaxValue), new(5)),
             new HeartbeatDeferred(s_from, uint.MaxValue),
             new LevelSupported(s_from, 5),
+            new InitialPartRequest(s_from, new string('a', 64), 3),
+            new InitialPart(s_from, new string('a', 64), 3, new byte[] { 1, 2 }),
             new HistoryRequest(s_from, 3, 9),
             new HistoryPage(s_from, 3, 9, [new(9, 3, new byte[] { 1, 2 })], new byte[] { 4 }),
             new Demand(s_from, PerSecond: 70_000),

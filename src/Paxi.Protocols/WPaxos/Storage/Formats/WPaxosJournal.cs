@@ -105,6 +105,17 @@ internal static class WPaxosJournal
         return JournalWrite.Put(StateTable, place.Object.Bytes, writer.WrittenMemory);
     }
 
+    /// <summary>Creates a checkpoint of an encoded state, with a header that has no share and no receipts.</summary>
+    public static JournalWrite State(Place place, ReadOnlySpan<byte> state)
+    {
+        var writer = new WireWriter((2 * NumberBytes) + 1 + state.Length);
+        writer.UInt64((ulong)place.Slot);
+        writer.Ballot(place.Ballot);
+        writer.Byte(0);
+        writer.Raw(state);
+        return JournalWrite.Put(StateTable, place.Object.Bytes, writer.WrittenMemory);
+    }
+
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
     public static IEnumerable<(ObjectKey Object, Ballot Ballot)> ReadPromises(IJournalStore store)
     {
