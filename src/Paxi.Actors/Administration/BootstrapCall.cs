@@ -12,10 +12,13 @@ internal sealed record BootstrapOutcome(BootstrapAnswer Last, bool HasProposed, 
 
     public bool IsCreated => Exists && HasProposed && !Last.IsOutside;
 
-    public bool MayHaveProposed => HasProposed || LacksAnswer;
+    /// <summary>Whether a replica has answered <see cref="BootstrapState.Pending"/>.</summary>
+    public bool WasPending { get; init; }
+
+    public bool MayExist => HasProposed || LacksAnswer || WasPending;
 
     /// <summary>The message for a timeout or a refusal.</summary>
-    public string Problem => MayHaveProposed
+    public string Problem => MayExist
         ? $"it is unknown whether the cluster was created: {Last.Text}. It is safe to try again"
         : $"no cluster was created: {Last.Text}";
 }
@@ -33,16 +36,18 @@ internal static class BootstrapCall
         Func<Task<BootstrapAnswer>> ask, TimeSpan timeout, CancellationToken cancellation)
     {
         using var deadline = new CancellationTokenSource(timeout);
-        var (hasProposed, lacksAnswer) = (false, false);
+        var (hasProposed, lacksAnswer, wasPending) = (false, false, false);
         while (true)
         {
             var answer = await ask().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             hasProposed |= answer.State == BootstrapState.Proposed;
             lacksAnswer |= answer.State == BootstrapState.Unanswered;
-            var isFinal = answer.State is BootstrapState.Exists or BootstrapState.Unconfirmed or BootstrapState.Refused;
+            wasPending |= answer.State == BootstrapState.Pending;
+            var isFinal = answer.State is BootstrapState.Exists or BootstrapState.Unconfirmed or BootstrapState.Refused
+                or BootstrapState.Described;
             if (isFinal || deadline.IsCancellationRequested)
             {
-                return new BootstrapOutcome(answer, hasProposed, lacksAnswer);
+                return new BootstrapOutcome(answer, hasProposed, lacksAnswer) { WasPending = wasPending };
             }
 
             await Task.Delay(s_pause, cancellation).ConfigureAwait(false);

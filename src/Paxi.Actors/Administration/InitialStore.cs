@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Security.Cryptography;
 using Akka.Configuration;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -28,7 +27,9 @@ internal sealed class InitialStore
     /// <param name="machine">An empty key-value store, as the replicas create it.</param>
     /// <param name="settings">The section <c>paxi</c> of the replicas.</param>
     /// <param name="floors">The floors of the first epoch; none with a total order.</param>
-    public InitialStore(StateLayout layout, IStateMachine machine, Config settings, RaiseFloors floors)
+    /// <param name="historyBytes">The size of the history with a total order; null for the default.</param>
+    public InitialStore(
+        StateLayout layout, IStateMachine machine, Config settings, RaiseFloors floors, long? historyBytes = null)
     {
         (_layout, _floors) = (layout, new CreationFloors(floors.Revision, floors.Fence));
         (_machine, _store) = (machine, IWrappedMachine.StoreWithin(machine)!);
@@ -40,9 +41,8 @@ internal sealed class InitialStore
             return;
         }
 
-        var historyBytes = settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes;
         var leaseSeed = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long)));
-        _store.Execute(StoreBodies.MarkedBegin(historyBytes, leaseSeed), _result);
+        _store.Execute(StoreBodies.MarkedBegin(historyBytes ?? StoreLimits.DefaultHistoryBytes, leaseSeed), _result);
     }
 
     /// <summary>Thread-safe.</summary>

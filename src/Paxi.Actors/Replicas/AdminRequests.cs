@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Gateway;
 using Paxi.Actors.Journal;
@@ -54,9 +55,15 @@ internal sealed class AdminRequests(
             case ChangeMembers or FinishUpgrade or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message, phase, epoch);
                 break;
+            case BootstrapRequest { AsksForHistory: true }:
+                actor.Sender.Tell(new BootstrapAnswer(BootstrapState.Described, $"the settings of {start.Self}")
+                {
+                    HistoryBytes = start.Settings.GetSize("store.history-bytes"),
+                });
+                break;
             case BootstrapRequest { Restores: true } when phase is ChangingEpoch:
                 // A restore ends only when this founder has installed the keys.
-                actor.Sender.Tell(new BootstrapAnswer(BootstrapState.Waiting, $"{start.Self} is installing the keys"));
+                actor.Sender.Tell(new BootstrapAnswer(BootstrapState.Pending, $"{start.Self} is installing the keys"));
                 break;
             case BootstrapRequest or UploadPart when phase is WithEpochs { Epochs: var epochs }:
                 epochs.Forward(message);

@@ -90,6 +90,24 @@ public sealed class ClusterCreationTests : CommandLineSpec
         }
     }
 
+    [Fact]
+    public async Task The_cluster_has_the_history_of_its_founder_and_is_overwritten_after_a_restart()
+    {
+        await using var cluster = new TestCluster(1, "store.history-bytes = 5m") { Bootstraps = false };
+        await cluster.StartAsync(1);
+        var (file, at) = (WriteFile("keys", "saved"), $"--at {cluster.Settings.Replicas[0].Remote} --timeout 60");
+        Assert.Equal(0, (await RunAsync($"restore {file} {at}")).Status);
+        Assert.Contains($"{5 << 20}", (await RunAsync($"retention --json {at}")).Out, StringComparison.Ordinal);
+        await cluster.PutAsync(1, "a", "changed");
+        await cluster.StopAsync(1);
+        await cluster.StartAsync(1);
+
+        var ran = await RunAsync($"restore --overwrite {file} {at}");
+
+        Assert.True(ran.Status == 0, ran.Error);
+        Assert.Equal("saved", await cluster.GetAsync(1, "a"));
+    }
+
     private string WriteFile(string name, string value)
     {
         var record = new LockRecord(9, IsHeld: true, 1, 1, TimeSpan.FromMinutes(10), 0, 1, "ann"u8.ToArray());

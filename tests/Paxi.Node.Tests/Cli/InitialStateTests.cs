@@ -89,6 +89,17 @@ public sealed class InitialStateTests
     }
 
     [Fact]
+    public async Task A_timeout_while_a_founder_installs_the_keys_is_an_unknown_outcome()
+    {
+        var outcome = await BootstrapCall.RunAsync(
+            static () => Task.FromResult(new BootstrapAnswer(BootstrapState.Pending, "1.1 is installing the keys")),
+            TimeSpan.Zero, CancellationToken.None);
+
+        Assert.Equal((true, false), (outcome.MayExist, outcome.HasProposed));
+        Assert.StartsWith("it is unknown", outcome.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_damaged_upload_is_refused_and_creates_no_cluster()
     {
         using var founders = new Founders("paxos");

@@ -12,7 +12,7 @@ public sealed class BootstrapCallTests
     {
         var outcome = await RunAsync(Timeout.InfiniteTimeSpan, BootstrapState.Unanswered, BootstrapState.Exists);
 
-        Assert.Equal((true, false, true), (outcome.Exists, outcome.IsCreated, outcome.MayHaveProposed));
+        Assert.Equal((true, false, true), (outcome.Exists, outcome.IsCreated, outcome.MayExist));
     }
 
     [Fact]

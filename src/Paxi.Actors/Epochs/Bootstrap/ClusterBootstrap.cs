@@ -92,7 +92,8 @@ internal sealed class ClusterBootstrap(
 
         if (Missing.Any())
         {
-            return new(BootstrapState.Waiting, ExplainMissing());
+            var hasVotedForKeys = staged.Vote?.InitialState is not null;
+            return new(hasVotedForKeys ? BootstrapState.Pending : BootstrapState.Waiting, ExplainMissing());
         }
 
         if (initial?.Level > CommonLevel)
@@ -104,7 +105,8 @@ internal sealed class ClusterBootstrap(
         (_isRequested, _requestedState) = (true, initial);
         return new(BootstrapState.Proposed, $"not all of {string.Join(", ", state.Current.Voters)} have voted for the "
             + "new cluster; each must keep running, and none may know of another cluster"
-            + (initial is null ? "" : ". A replica that cannot store the keys logs the reason"));
+            + (initial is null ? "" : ". A replica that lacks the quota, memory or disk space for the keys logs that; "
+                + "raise its limit and restart it, or empty the data directories of all initial voters"));
     }
 
     /// <param name="reply">Is called once. If the part is stored, that happens when it is durable.</param>
@@ -160,7 +162,7 @@ internal sealed class ClusterBootstrap(
             // The caller may stop the replicas as soon as it has the answer.
             return state.Durable is { } stored
                 ? BootstrapAnswer.Exists(stored.Identity?.Id ?? 0, stored) with { Source = staged.Decided?.Source }
-                : new(BootstrapState.Waiting, $"{state.Self} is storing the first epoch");
+                : new(BootstrapState.Pending, $"{state.Self} is storing the first epoch");
         }
 
         if ((state.Past ?? state.Held) is { } known)

@@ -8,7 +8,7 @@ internal sealed class InitialStateFetch(
 {
     private const int MaxTimeoutDoublings = 4;
 
-    /// <summary>A proposer repeats its request within this many retransmit intervals, unless it has given up.</summary>
+    /// <summary>A copy ends after this many retransmit intervals without a request for a vote or a new part.</summary>
     private const int MaxSilentIntervals = 40;
 
     /// <summary>The last request for a vote that waits for the state.</summary>
@@ -71,8 +71,18 @@ internal sealed class InitialStateFetch(
 
     public void OnPart(InitialPart part)
     {
-        if (IsActive && part.Hash == Wanted.Hash
-            && staged.Add(Wanted, part.Number, part.Bytes, () => Continue(part.From)) == PartOutcome.Damaged)
+        if (!IsActive || part.Hash != Wanted.Hash)
+        {
+            return;
+        }
+
+        var outcome = staged.Add(Wanted, part.Number, part.Bytes, () => Continue(part.From));
+        if (outcome == PartOutcome.Stored)
+        {
+            // If this founder is the proposer, nobody repeats the request during the copy.
+            _wantedAt = host.Now;
+        }
+        else if (outcome == PartOutcome.Damaged)
         {
             WarnOnce($"the copy from {part.From} does not match its checksum");
         }

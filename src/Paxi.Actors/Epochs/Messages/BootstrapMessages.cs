@@ -15,6 +15,9 @@ internal sealed record BootstrapRequest : INoSerializationVerificationNeeded
 
     /// <summary>The keys of that restore; null if the caller only asks whether a cluster exists.</summary>
     public InitialState? State { get; init; }
+
+    /// <summary>Whether the caller only asks for <see cref="BootstrapAnswer.HistoryBytes"/>.</summary>
+    public bool AsksForHistory { get; init; }
 }
 
 /// <summary>The numbers go on the wire.</summary>
@@ -39,6 +42,12 @@ internal enum BootstrapState
 
     /// <summary>The replica cannot begin with the state of the restore.</summary>
     Refused = 6,
+
+    /// <summary>This request has had no effect, but an earlier one may have created the cluster.</summary>
+    Pending = 7,
+
+    /// <summary>The answer to <see cref="BootstrapRequest.AsksForHistory"/>.</summary>
+    Described = 8,
 }
 
 /// <param name="Text">Describes the cluster if it exists, and otherwise what is missing.</param>
@@ -55,6 +64,9 @@ internal sealed record BootstrapAnswer(BootstrapState State, string Text) : INoS
 
     /// <summary>The <see cref="InitialState.Source"/> of a cluster that a restore has created; else null.</summary>
     public string? Source { get; init; }
+
+    /// <summary>The size of the history in a cluster that this replica begins, which may depend on its disk.</summary>
+    public long? HistoryBytes { get; init; }
 
     public static BootstrapAnswer Exists(ulong cluster, Epoch epoch) => new(
         BootstrapState.Exists,

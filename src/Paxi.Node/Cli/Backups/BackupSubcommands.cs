@@ -182,6 +182,10 @@ internal static class BackupSubcommands
                 }
             }
         }
+        catch (OtherRestoreException other)
+        {
+            return report.NotDone(Outcome.Failed, "this file was not restored", other.Message);
+        }
         catch (PaxiException fault)
         {
             return fault.Reply.Outcome == Outcome.Failed

@@ -19,15 +19,40 @@ internal sealed class ClusterCreation(
     private TimeSpan Timeout => timeout ?? BootstrapCall.DefaultTimeout;
 
     /// <exception cref="PaxiException">No cluster is known to exist.</exception>
-    public Task CreateEmptyAsync() => RunAsync(() => founder.RequestAsync(_request), Timeout);
+    /// <exception cref="OtherRestoreException">The cluster was created with keys.</exception>
+    public async Task CreateEmptyAsync()
+    {
+        if (await RunAsync(() => founder.RequestAsync(_request), Timeout) is { IsCreated: true, Last.Source: not null })
+        {
+            throw new OtherRestoreException();
+        }
+    }
 
-    /// <returns>False if the cluster exists, but was not created from this file.</returns>
+    /// <summary>The founder's size of the history; null if it runs an older release.</summary>
+    /// <exception cref="PaxiException">No founder has answered.</exception>
+    public async Task<long?> ReadHistoryBytesAsync()
+    {
+        var request = _request with { Restores = true, AsksForHistory = true };
+        return (await RunAsync(() => founder.RequestAsync(request), Timeout)).Last.HistoryBytes;
+    }
+
+    /// <returns>False if the cluster has existed before, or was created empty.</returns>
     /// <exception cref="PaxiException">No cluster is known to exist.</exception>
+    /// <exception cref="OtherRestoreException">The cluster was created from another file.</exception>
     public async Task<bool> CreateAsync(InitialStateFile file)
     {
         var request = _request with { Restores = true, State = file.State };
-        var cluster = await RunAsync(AskAsync, Timeout + ((file.State.Length >> 20) * s_timePerMegabyte));
-        return cluster.Source == file.State.Source;
+        var hasUploaded = false;
+        var outcome = await RunAsync(AskAsync, Timeout + ((file.State.Length >> 20) * s_timePerMegabyte));
+
+        // A replica that restarts with its data also seems to wait, and may not answer. But it asks for no part.
+        var mayHaveProposed = outcome.HasProposed || (outcome.LacksAnswer && hasUploaded);
+        if (!mayHaveProposed || outcome.Last.Source is not { } source)
+        {
+            return false;
+        }
+
+        return source == file.State.Source ? true : throw new OtherRestoreException();
 
         async Task<BootstrapAnswer> AskAsync()
         {
@@ -41,7 +66,7 @@ internal sealed class ClusterCreation(
                     break;
                 }
 
-                sent = answer.NextPart;
+                (sent, hasUploaded) = (answer.NextPart, true);
                 answer = await founder.UploadAsync(file.Read(sent));
             }
 
@@ -50,27 +75,17 @@ internal sealed class ClusterCreation(
     }
 
     /// <summary>Whether a running cluster was created from this file. False if that cannot be found out.</summary>
-    public async Task<bool> IsCreatedFromAsync(string source)
-    {
-        try
-        {
-            return (await founder.RequestAsync(new BootstrapRequest { Restores = true })).Source == source;
-        }
-        catch (DeniedException)
-        {
-            return false;
-        }
-    }
+    public async Task<bool> IsCreatedFromAsync(string source) => await founder.FindSourceAsync(Timeout) == source;
 
-    private async Task<BootstrapAnswer> RunAsync(Func<Task<BootstrapAnswer>> ask, TimeSpan limit)
+    private async Task<BootstrapOutcome> RunAsync(Func<Task<BootstrapAnswer>> ask, TimeSpan limit)
     {
         try
         {
             var outcome = await BootstrapCall.RunAsync(ask, limit, cancellation);
             return outcome switch
             {
-                { Exists: true } => outcome.Last,
-                { MayHaveProposed: true } => throw new PaxiUnknownOutcomeException(Replies.Unknown(outcome.Problem)),
+                { Exists: true } or { Last.State: BootstrapState.Described } => outcome,
+                { MayExist: true } => throw new PaxiUnknownOutcomeException(Replies.Unknown(outcome.Problem)),
                 _ => throw new PaxiFailedException(Replies.Failed(outcome.Problem)),
             };
         }
@@ -81,3 +96,8 @@ internal sealed class ClusterCreation(
         }
     }
 }
+
+/// <summary>The request has completed a cluster for which the founders had voted in another restore.</summary>
+internal sealed class OtherRestoreException() : InvalidOperationException(
+    "the cluster was created with the keys of another file, because a replica had already voted for that restore; "
+    + "to use this file instead, stop the replicas, empty all data directories, and run the command again");

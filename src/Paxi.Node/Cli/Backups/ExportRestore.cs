@@ -39,7 +39,7 @@ internal sealed class ExportRestore
         : IInstallsState.Of(KnownProtocols.Named(settings.Algorithm))?.Layout;
 
     /// <param name="settings">Those of the waiting replicas, for which <see cref="LayoutFor"/> has a layout.</param>
-    /// <returns>The exit status; null if a cluster exists that was not created from this file.</returns>
+    /// <returns>The exit status; null if the keys must be written to a running cluster.</returns>
     /// <exception cref="PaxiException">No cluster is known to exist.</exception>
     public async Task<int?> CreateClusterAsync(
         StoreCall call, PaxiSettings settings, ClusterCreation creation, FounderClient founder)
@@ -47,7 +47,8 @@ internal sealed class ExportRestore
         var layout = LayoutFor(settings)!.Value;
         var protocol = layout == StateLayout.Snapshot ? ClusterProtocol.TotalOrder : new ClusterProtocol(settings);
         var preparation = Prepare(protocol);
-        var built = await BuildAsync(preparation, protocol, layout, settings);
+        var historyBytes = layout == StateLayout.Snapshot ? await creation.ReadHistoryBytesAsync() : null;
+        var built = await BuildAsync(preparation, protocol, layout, settings, historyBytes);
         using (built.File)
         {
             if (!await creation.CreateAsync(built.File))
@@ -109,9 +110,11 @@ internal sealed class ExportRestore
 
     /// <summary>The result does not refer to the store, so that its memory can be released.</summary>
     private async Task<(InitialStateFile File, ImportCounts Counts, BackupLimits Limits)> BuildAsync(
-        RestorePreparation preparation, ClusterProtocol protocol, StateLayout layout, PaxiSettings settings)
+        RestorePreparation preparation, ClusterProtocol protocol, StateLayout layout, PaxiSettings settings,
+        long? historyBytes)
     {
-        var (store, import) = preparation.CreateInitialImport(layout, settings, _timeToLive, _cancellation);
+        var (store, import) =
+            preparation.CreateInitialImport(layout, settings, historyBytes, _timeToLive, _cancellation);
         if (await import.RunAsync() is { } stop)
         {
             throw new PaxiFailedException(Replies.Failed($"no cluster was created: {stop.Error}"));

@@ -119,6 +119,44 @@ internal sealed class FounderClient(IClusterAccess cluster, CancellationToken ca
         }
     }
 
+    /// <summary>Asks every replica which file the cluster was created from, because only the founders know.</summary>
+    /// <param name="timeout">How long to wait for a replica that is changing its epoch.</param>
+    /// <returns>The <see cref="InitialState.Source"/>; null if no replica reports one.</returns>
+    public async Task<string?> FindSourceAsync(TimeSpan timeout)
+    {
+        await foreach (var answer in Task.WhenEach(cluster.Settings.Replicas.Select(ReadAsync)))
+        {
+            if (await answer is { } source)
+            {
+                return source;
+            }
+        }
+
+        return null;
+
+        async Task<string?> ReadAsync(ReplicaAddress replica)
+        {
+            try
+            {
+                var connection = await ConnectAsync(replica);
+                var request = new BootstrapRequest { Restores = true };
+                for (var clock = Stopwatch.StartNew(); ; await Task.Delay(s_pause, cancellation))
+                {
+                    var answer = await connection.AskAsync<BootstrapAnswer>(
+                        AdminOperation.Bootstrap, request, AdminChannel.DefaultTimeout, cancellation);
+                    if (answer.State != BootstrapState.Pending || clock.Elapsed >= timeout)
+                    {
+                        return answer.Source;
+                    }
+                }
+            }
+            catch (AdminException)
+            {
+                return null;
+            }
+        }
+    }
+
     /// <summary>The placement at the replica that has answered last; null if it reports none.</summary>
     public async Task<Placement?> ReadPlacementAsync()
     {

@@ -105,7 +105,8 @@ internal sealed class RestorePreparation(
     /// </summary>
     /// <param name="settings">The settings of the replicas.</param>
     public (InitialStore Store, KeyImport Import) CreateInitialImport(
-        StateLayout layout, PaxiSettings settings, TimeSpan? timeToLive, CancellationToken cancellation)
+        StateLayout layout, PaxiSettings settings, long? historyBytes, TimeSpan? timeToLive,
+        CancellationToken cancellation)
     {
         _isIntoNewCluster = true;
         var now = DateTimeOffset.UtcNow;
@@ -116,7 +117,7 @@ internal sealed class RestorePreparation(
         _floors = protocol.HasTotalOrder ? null : new ClusterFloors(cluster, []);
         var floors = _floors?.Choose(revision, OldFence, now);
         var store = new InitialStore(
-            layout, ReplicaHost.CreateStore(settings), settings.Section, floors ?? new RaiseFloors(0, 0));
+            layout, ReplicaHost.CreateStore(settings), settings.Section, floors ?? new RaiseFloors(0, 0), historyBytes);
         if (floors is null && store.Execute(new BumpRevision(ClockFloor.Above(revision, now))) is { Error: { } error })
         {
             throw Failed($"revisions and fencing tokens cannot be raised above those of the old cluster: {error}");

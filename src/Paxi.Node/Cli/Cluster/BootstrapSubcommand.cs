@@ -88,7 +88,7 @@ internal static class BootstrapSubcommand
         if (!outcome.Exists)
         {
             context.Error.WriteLine($"{context.NameOf(Name)}: {ValueText.Escape(outcome.Problem)}");
-            return outcome.MayHaveProposed ? ExitStatus.Undecided : ExitStatus.Failed;
+            return outcome.MayExist ? ExitStatus.Undecided : ExitStatus.Failed;
         }
 
         var cluster = ValueText.Escape(outcome.Last.Text);
