@@ -45,7 +45,7 @@ internal sealed class EpochComponents
         var probe = new QuorumProbe(host, state, options, Journals, rules);
         var report = new LostJournalReport(state, options, store, changesMembers, Journals);
         Conflicts = new(host, state, options, configured, Journal, Journals, foreignPeers, Heartbeats, roles);
-        var staged = new StagedState(host, state, store, Journal, acceptor);
+        var staged = new StagedState(host, state, store, Journal, () => acceptor.Vote.Epoch);
         var limits = new InitialStateLimits(context, options);
         Fetch = new(host, state, options, staged, limits);
         Bootstrap = new(host, state, options, Journal, Peers, Journals, Heartbeats, roles, staged, limits, Fetch);

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
@@ -16,7 +18,7 @@ namespace Paxi.Actors.Simple;
 /// replicas ignore each other if they use the same tag for different message names.
 /// </remarks>
 /// <typeparam name="TReplica">A <see cref="LogReplica{TState}"/> or a <see cref="KeyReplica{TState}"/>.</typeparam>
-public abstract class SimpleProtocol<TReplica> : IProtocol
+public abstract class SimpleProtocol<TReplica> : IProtocol, IInstallsState
     where TReplica : SimpleReplica, new()
 {
     private const byte LogTag = 32;
@@ -80,6 +82,8 @@ public abstract class SimpleProtocol<TReplica> : IProtocol
 
     bool IProtocol.TransfersLeadership => s_transfers;
 
+    StateLayout? IInstallsState.Layout => s_hasLog ? StateLayout.Snapshot : null;
+
     private RoleDefinition Role => new(SimpleOptions.Role, context => Props.CreateBy(new Producer(context, Settings)));
 
     /// <summary>The quorums of these voters; majorities by default.</summary>
@@ -114,6 +118,10 @@ public abstract class SimpleProtocol<TReplica> : IProtocol
     void IProtocol.Replay(JournalReplay replay) => LogReplay.Run(
         s_hasLog ? replay : throw new NotSupportedException($"{Name} cannot replay its journal"),
         SimpleOptions.LogRoles);
+
+    IEnumerable<JournalWrite> IInstallsState.Install(
+        InitialState state, long number, ReadOnlyMemory<byte> part, KeyQuorums quorums) =>
+        InitialSnapshot.Install(state, number, part);
 
     void IProtocol.Validate(ReplicaContext context)
     {

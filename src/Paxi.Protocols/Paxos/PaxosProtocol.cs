@@ -59,7 +59,7 @@ internal sealed class PaxosProtocol : IProtocol, IInstallsState
 
     public void Replay(JournalReplay replay) => LogReplay.Run(replay, PaxosRoles.Log);
 
-    StateLayout IInstallsState.Layout => StateLayout.Snapshot;
+    StateLayout? IInstallsState.Layout => StateLayout.Snapshot;
 
     IEnumerable<JournalWrite> IInstallsState.Install(
         InitialState state, long number, ReadOnlyMemory<byte> part, KeyQuorums quorums) =>

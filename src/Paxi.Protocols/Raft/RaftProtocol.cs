@@ -1,13 +1,10 @@
-using Paxi.Actors.Epochs;
-using Paxi.Actors.Journal;
-using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Simple;
 
 namespace Paxi.Protocols.Raft;
 
 /// <summary>Raft. <see cref="RaftReplica"/> has the algorithm.</summary>
-public sealed class RaftProtocol() : SimpleProtocol<RaftReplica>("raft"), IInstallsState
+public sealed class RaftProtocol() : SimpleProtocol<RaftReplica>("raft")
 {
     /// <inheritdoc/>
     public override bool ChangesMembers => true;
@@ -22,10 +19,4 @@ public sealed class RaftProtocol() : SimpleProtocol<RaftReplica>("raft"), IInsta
         ReplicaInvariant.Exclusive<RaftReplica>(
             "one leader in a term", static replica => replica.IsLeader ? replica.Term : null),
     ];
-
-    StateLayout IInstallsState.Layout => StateLayout.Snapshot;
-
-    IEnumerable<JournalWrite> IInstallsState.Install(
-        InitialState state, long number, ReadOnlyMemory<byte> part, KeyQuorums quorums) =>
-        InitialSnapshot.Install(state, number, part);
 }

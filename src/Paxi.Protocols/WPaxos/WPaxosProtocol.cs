@@ -146,7 +146,7 @@ internal sealed class WPaxosProtocol : IProtocol, IInstallsState
         : SweepJournal.Prepare(store, epoch, context) is [_, ..] swept ? swept
         : CommitJournal.Prepare(store, epoch);
 
-    StateLayout IInstallsState.Layout => StateLayout.Objects;
+    StateLayout? IInstallsState.Layout => StateLayout.Objects;
 
     IEnumerable<JournalWrite> IInstallsState.Install(
         InitialState state, long number, ReadOnlyMemory<byte> part, KeyQuorums quorums) =>

@@ -221,7 +221,7 @@ public sealed class InitialStateTests
         {
             var layout = IInstallsState.Of(Cluster.Protocol)!.Layout;
             var machine = new ExecutionLedger(static () => new KeyValueStore()).Create(Ids[0]);
-            var store = new InitialStore(layout, machine, Cluster.Settings, new RaiseFloors(0, 0));
+            var store = new InitialStore(layout!.Value, machine, Cluster.Settings, new RaiseFloors(0, 0));
             Assert.All(s_keys, key => Assert.Null(store.Execute(new Set(key, value.PadRight(200_000))).Error));
             List<byte[]> parts = [];
             var state = store.Export(SourceOf(file), quotaBytes: 0, part => parts.Add(part.ToArray()));

@@ -85,6 +85,7 @@ internal sealed class InitialStateFetch(
         else if (outcome == PartOutcome.Damaged)
         {
             WarnOnce($"the copy from {part.From} does not match its checksum");
+            _waiting = null;
         }
     }
 

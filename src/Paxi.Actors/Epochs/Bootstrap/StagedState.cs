@@ -35,7 +35,7 @@ internal sealed class StagedState
     private readonly IEpochState _epochs;
     private readonly IJournalStore _store;
     private readonly LocalJournal _journal;
-    private readonly EpochAcceptor _acceptor;
+    private readonly Func<Epoch?> _accepted;
 
     /// <summary>The progress is only in memory, so a transfer starts again after a crash.</summary>
     private Transfer? _transfer;
@@ -43,9 +43,9 @@ internal sealed class StagedState
     private bool _hasUndecidedParts;
 
     public StagedState(
-        IEpochHost host, IEpochState epochs, IJournalStore store, LocalJournal journal, EpochAcceptor acceptor)
+        IEpochHost host, IEpochState epochs, IJournalStore store, LocalJournal journal, Func<Epoch?> accepted)
     {
-        (_host, _epochs, _store, _journal, _acceptor) = (host, epochs, store, journal, acceptor);
+        (_host, _epochs, _store, _journal, _accepted) = (host, epochs, store, journal, accepted);
         var (state, decided) = InitialStateJournal.Read(store);
         Decided = decided?.InitialState;
         _complete = decided is null ? state : null;
@@ -56,7 +56,7 @@ internal sealed class StagedState
     public InitialState? Decided { get; private set; }
 
     /// <summary>The first epoch for which this founder has voted, which is the only one that can be decided.</summary>
-    public Epoch? Vote => _epochs.IsNew ? _acceptor.Vote.Epoch : null;
+    public Epoch? Vote => _epochs.IsNew ? _accepted() : null;
 
     /// <summary>Whether all parts of the state are durable.</summary>
     public bool Has(InitialState? state) => state is not null && state == _complete;

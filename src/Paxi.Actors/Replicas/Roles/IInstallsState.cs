@@ -9,7 +9,8 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 internal interface IInstallsState
 {
-    StateLayout Layout { get; }
+    /// <summary>Null if this protocol has no log into which a state could be installed.</summary>
+    StateLayout? Layout { get; }
 
     /// <summary>Converts one part. The result must be the same on every founder.</summary>
     /// <param name="quorums">The quorums of the first epoch.</param>
@@ -18,5 +19,5 @@ internal interface IInstallsState
 
     /// <summary>Null if the protocol cannot begin with a state. Only an epoch with a level can name one.</summary>
     static IInstallsState? Of(IProtocol? protocol) =>
-        protocol is { Promises.HasLevels: true } ? protocol as IInstallsState : null;
+        protocol is { Promises.HasLevels: true } and IInstallsState { Layout: not null } installer ? installer : null;
 }

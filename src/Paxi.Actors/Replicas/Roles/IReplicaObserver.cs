@@ -50,7 +50,7 @@ public interface IReplicaObserver
     void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) { }
 
     /// <summary>The replica erases all its objects and their promises, because it had no vote in a sweep.</summary>
-    internal void ErasesAll(ReplicaId replica) { }
+    void ErasesAll(ReplicaId replica) { }
 
     /// <summary>
     /// A role's state may have changed. The simulator keeps the object, and checks the <see cref="ReplicaInvariant"/>s

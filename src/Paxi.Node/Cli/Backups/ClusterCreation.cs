@@ -79,9 +79,10 @@ internal sealed class ClusterCreation(
 
     private async Task<BootstrapOutcome> RunAsync(Func<Task<BootstrapAnswer>> ask, TimeSpan limit)
     {
+        var mayExist = false;
         try
         {
-            var outcome = await BootstrapCall.RunAsync(ask, limit, cancellation);
+            var outcome = await BootstrapCall.RunAsync(AskAsync, limit, cancellation);
             return outcome switch
             {
                 { Exists: true } or { Last.State: BootstrapState.Described } => outcome,
@@ -89,10 +90,22 @@ internal sealed class ClusterCreation(
                 _ => throw new PaxiFailedException(Replies.Failed(outcome.Problem)),
             };
         }
+        catch (DeniedException denied) when (mayExist)
+        {
+            throw new PaxiUnknownOutcomeException(
+                Replies.Unknown($"it is unknown whether the cluster was created: {denied.Message}"));
+        }
         catch (DeniedException denied)
         {
             throw new PaxiFailedException(
                 Replies.Failed($"no cluster was created: {denied.Message}", FailureKind.PermissionDenied));
+        }
+
+        async Task<BootstrapAnswer> AskAsync()
+        {
+            var answer = await ask();
+            mayExist |= answer.State is BootstrapState.Proposed or BootstrapState.Pending or BootstrapState.Unanswered;
+            return answer;
         }
     }
 }

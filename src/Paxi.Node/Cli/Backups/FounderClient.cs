@@ -138,6 +138,13 @@ internal sealed class FounderClient(IClusterAccess cluster, CancellationToken ca
         {
             try
             {
+                // To a replica of the previous release that has no cluster, the request would be a bootstrap.
+                var channel = cluster.Channel!.FindLoopback(replica.Id) ?? cluster.Channel;
+                if ((await channel.DescribeAsync(replica, timeout: null, cancellation)).Epoch is null)
+                {
+                    return null;
+                }
+
                 var connection = await ConnectAsync(replica);
                 var request = new BootstrapRequest { Restores = true };
                 for (var clock = Stopwatch.StartNew(); ; await Task.Delay(s_pause, cancellation))

@@ -88,8 +88,28 @@ public sealed class StoredFormatTests
         Assert.Equal(bytes, EpochJournal.Decided(epoch).Value.ToArray());
     }
 
+    [Fact]
+    public void A_first_epoch_with_an_initial_state_is_read_and_written_unchanged()
+    {
+        var (hash, source) = (new string('a', 64), new string('b', 64));
+        var bytes = Bytes(
+            $"01 00 04 01 08 {hash} {source} "    // epoch 1 in format 4, with a snapshot of level 8
+            + "64 01 65 02 03 "                   // its length, parts and quota, and two floors
+            + "08 0000000000000000 00 00 "        // level 8, without placements
+            + "00 00 00 00 00 00 00 "             // the first generation
+            + "02 01000100 01000200 00 "          // the voters
+            + "2a00000000000000 01 02 "           // cluster 42, since epoch 1, with two journals:
+            + "01000100 0500000000000000 01000200 0600000000000000");
+
+        var epoch = Decode(bytes);
+
+        Assert.Equal(new InitialState(StateLayout.Snapshot, 8, hash, source, 100, 1, 101, 2, 3), epoch.InitialState);
+        Assert.Equal(bytes, EpochJournal.Decided(epoch).Value.ToArray());
+        Assert.Equal([1, 1, .. bytes], InitialStateJournal.Decided(epoch).Value.ToArray());
+    }
+
     [Theory]
-    [InlineData("09 00 04", "unknown format 4; upgrade")]
+    [InlineData("09 00 05", "unknown format 5; upgrade")]
     [InlineData("09 00 03 09", "unknown level 9; upgrade")]
     public void An_epoch_of_a_later_release_asks_for_an_upgrade(string bytes, string error) => Assert.Contains(
         error, Assert.Throws<WireFormatException>(() => Decode(Bytes(bytes))).Message, StringComparison.Ordinal);
