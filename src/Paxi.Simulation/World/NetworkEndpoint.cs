@@ -23,7 +23,7 @@ public sealed class NetworkEndpoint
     /// <summary>The position in the order of registration.</summary>
     public int Index { get; }
 
-    public int Zone { get; }
+    public int Zone { get; internal set; }
 
     /// <summary>
     /// The system in which the endpoint currently runs. While the endpoint is down, this is a dead system.

@@ -349,6 +349,16 @@ public sealed class ScanTests
         }
     }
 
+    /// <summary>With this seed, a client is 178 ms from its first replica, and 1.5 ms from another.</summary>
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void A_client_that_is_far_from_its_first_replica_raises_no_false_alarm()
+    {
+        var options = new RunOptions { Workload = WorkloadKind.Scans, Zones = 3, Nodes = 1, Seed = 14400030 };
+        var report = SimulationRun.Run(ProtocolList.Find("wpaxos"), options);
+        Assert.True(report.Passed, report.Violation?.ToString() ?? report.Undecided);
+    }
+
     /// <summary>Gets pages that only name their keys, as if each key were being written.</summary>
     internal static StoreClient ReaderOfUnsettledKeys(SimulatedClient client)
     {

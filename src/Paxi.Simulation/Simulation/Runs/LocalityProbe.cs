@@ -26,6 +26,8 @@ internal sealed class LocalityProbe(RunContext run)
         var away = new SortedDictionary<int, string>();
         foreach (var (client, zone) in clients.Where(home => IsHealthy(home.Zone)))
         {
+            // A workload may have placed the client far from its first replica, so that another answers sooner.
+            run.Cluster.Network.Endpoint(client.Name).Zone = zone;
             away[client.Number] = $"client {client.Name} gets no answer";
             Read(client, zone);
         }
