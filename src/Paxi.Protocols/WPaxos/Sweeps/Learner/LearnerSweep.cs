@@ -139,10 +139,14 @@ internal sealed class LearnerSweep
         var ties = _objects.Ties;
         var tied = freeze.Tying.Where(vote => vote.Place.Slot > Table.Executed(vote.Place.Object))
             .Select(static vote => vote.Share).Concat(ties.Objects.Select(ties.Of))
-            .SelectMany(static share => share!.Objects()).Concat(_objects.Receipts.Named()).ToHashSet();
+            .SelectMany(static share => share!.Objects()).Concat(_objects.Receipts.Named());
+
+        // After a restart, the receipts can name every key, so only the candidates are put into a set.
+        var untied = freeze.Candidates.Select(static log => log.Key).ToHashSet();
+        untied.ExceptWith(tied);
         FrozenLog[] logs =
         [
-            .. freeze.Candidates.Where(log => Table.Executed(log.Key) == log.Last && !tied.Contains(log.Key)
+            .. freeze.Candidates.Where(log => Table.Executed(log.Key) == log.Last && untied.Contains(log.Key)
                 && IsErasable(log.Key)).DistinctBy(static log => log.Key),
         ];
         TellSweeper(new Frozen(
