@@ -98,7 +98,7 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
             if (!hasBegun)
             {
                 hasBegun = true;
-                context.Error.WriteLine("this protocol deletes the keys one by one, not atomically");
+                context.Error.WriteLine("this protocol deletes the keys in steps, not atomically");
             }
             else if (deleted > 0)
             {

@@ -165,7 +165,7 @@ internal static class StoreSubcommands
             Notes =
             [
                 "With a total order, as in paxos, --prefix is atomic for up to 25,000 keys, and runs in batches above "
-                + "that. In wpaxos, it is not atomic: it deletes the keys one by one.",
+                + "that. In wpaxos, it is never atomic, and the restart of a replica can stop it partway.",
                 "Exit status: 0 success, 1 failed, 3 unknown outcome. A failed delete has no effect, unless --prefix "
                 + "reports that it stopped partway. Then run it again.",
             ],
