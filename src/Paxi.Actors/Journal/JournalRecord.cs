@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Paxi.Actors.Journal;
 
@@ -79,6 +80,11 @@ internal static class JournalRecord
     }
 
     /// <summary>Updates a running CRC. Start with all bits set, and complement the final value.</summary>
+    /// <remarks>
+    /// Precompiled code makes two calls for every eight bytes, and the chunks of a snapshot are too few to make .NET
+    /// compile the method again.
+    /// </remarks>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     internal static uint Crc32C(uint crc, ReadOnlySpan<byte> bytes)
     {
         while (bytes.Length >= sizeof(ulong))
