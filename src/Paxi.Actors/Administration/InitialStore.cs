@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Akka.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -98,6 +99,12 @@ internal sealed class InitialStore
 
     private IEnumerable<ReadOnlyMemory<byte>> SnapshotParts()
     {
+        // The history would repeat every value, and no client has seen these revisions. A bump compacts them.
+        if (Execute(new BumpRevision(0)).Error is { } error)
+        {
+            throw new InvariantException("a store with revisions accepts a bump", $"it answers: {error}");
+        }
+
         using var snapshot = new ReplicatedState(_machine, new SessionLimits()).BeginSnapshot();
         var part = new WireWriter(InitialState.PartBytes);
         for (var hasMore = true; hasMore;)

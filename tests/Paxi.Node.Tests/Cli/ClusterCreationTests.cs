@@ -1,4 +1,10 @@
+using System.Security.Cryptography;
 using System.Text;
+using Paxi.Actors.Administration;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Export;
 using Paxi.Node.Tests.Hosting;
@@ -58,6 +64,42 @@ public sealed class ClusterCreationTests : CommandLineSpec
                 : Encoding.UTF8.GetString(OffsetImport.Takes(key) ? key.Value[..2] : key.Value));
     }
 
+    /// <summary>These releases saved no TTL, and their last lines differ.</summary>
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    [InlineData("wpaxos")]
+    public async Task The_backups_of_earlier_releases_create_a_cluster(string algorithm)
+    {
+        const string Origin = """
+            "origin":{"format":1,"time":1700000000000000,"revision":7,"fence":8,"placement":{"fz":0,"fn":-1,"rules":[]}}
+            """;
+        const string Limits = """
+            "one_instant":true,"whole_transactions":true,"limits":{"format":1,"quota_bytes":1073741824,"max_versions":3}
+            """;
+        foreach (var (revision, fields) in ((int, string)[])[(7, ""), (0, $",{Origin}"), (0, $",{Origin},{Limits}")])
+        {
+            var text = Encoding.UTF8.GetBytes($$"""
+                {"paxi_export":1,"revision":{{revision}},"checksum":"sha256"}
+                {"key":"a","value":"text"}
+                {"key":"b","value_base64":"dg==","lease":"1f"}
+                {"end":true,"count":2{{fields}}}
+
+                """);
+            byte[] padded = [.. text, .. ExportFile.Padding(text.Length)];
+            File.WriteAllBytes(PathOf("old"), [.. padded, .. SHA256.HashData(padded)]);
+            await using var cluster = new TestCluster(1, $"algorithm = {algorithm}") { Bootstraps = false };
+            await cluster.StartAsync(1);
+            var command = $"restore {PathOf("old")} --ttl 1h --at {cluster.Settings.Replicas[0].Remote} --timeout 60";
+
+            var ran = await RunAsync(command);
+
+            Assert.True(ran.Status == 0, ran.Error);
+            Assert.Equal(("text", "v"), (await cluster.GetAsync(1, "a"), await cluster.GetAsync(1, "b")));
+            Assert.StartsWith("nothing was changed", (await RunAsync(command)).Out, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public async Task It_needs_the_permissions_members_and_write_and_a_sufficient_quota()
     {
@@ -106,6 +148,46 @@ public sealed class ClusterCreationTests : CommandLineSpec
 
         Assert.True(ran.Status == 0, ran.Error);
         Assert.Equal("saved", await cluster.GetAsync(1, "a"));
+    }
+
+    /// <summary>The third founder lacks the quota at first, so the others vote, but cannot decide.</summary>
+    [Fact]
+    public async Task A_restore_that_completes_the_cluster_of_another_file_reports_that()
+    {
+        await using var cluster = new TestCluster(3) { Bootstraps = false };
+        var tight = Write("tight.hocon", File.ReadAllText(cluster.ConfigurationFile) + "paxi.store.quota = 1m");
+        await cluster.StartAsync(1, 2);
+        await cluster.StartAsync(PaxiSettings.Load(tight, new SettingsOverrides { Data = cluster.Data }), 3);
+        var store = new InitialStore(
+            StateLayout.Snapshot, new KeyValueStore(), cluster.Settings.Section, new RaiseFloors(0, 0));
+        Assert.Null(store.Execute(new Set("a", "first")).Error);
+        using var first = new InitialStateFile(store, source: new('a', 64), quotaBytes: 2 << 20);
+        var timeout = TimeSpan.FromSeconds(60);
+        var replica = await cluster[1].System.ActorSelection("/user/replica").ResolveOne(timeout);
+        var admin = new ReplicaAdmin(replica, timeout);
+        await cluster.UntilAsync("the first founder has voted", HasVotedAsync);
+        await cluster.StopAsync(1);
+        await cluster.StopAsync(3);
+        await cluster.StartAsync(1, 3);
+
+        var ran = await RunAsync(
+            $"restore {WriteFile("second", "second")} --at {cluster.Settings.Replicas[0].Remote} --timeout 60");
+
+        Assert.Equal(1, ran.Status);
+        Assert.Contains("created with the keys of another file", ran.Out + ran.Error, StringComparison.Ordinal);
+        Assert.Equal("first", await cluster.GetAsync(1, "a"));
+
+        async Task<bool> HasVotedAsync()
+        {
+            var request = new BootstrapRequest { Restores = true, State = first.State };
+            if (await admin.BootstrapAsync(request) is { State: BootstrapState.NeedsPart } asked)
+            {
+                await admin.UploadAsync(first.Read(asked.NextPart));
+            }
+
+            // Without a vote, a request that names no state proposes nothing.
+            return (await admin.BootstrapAsync(request with { State = null })).State == BootstrapState.Proposed;
+        }
     }
 
     private string WriteFile(string name, string value)

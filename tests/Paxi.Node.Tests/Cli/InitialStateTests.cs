@@ -7,6 +7,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
 using Paxi.TestKit.Checks;
@@ -19,9 +20,138 @@ namespace Paxi.Node.Tests.Cli;
 [Trait("Category", "medium")]
 public sealed class InitialStateTests
 {
+    private const int ValueBytes = 200_000;
+
     private static readonly string[] s_keys = ["a", "b", "local/c", "z"];
 
+    public enum Stage
+    {
+        Uploading,
+        Staged,
+        Copying,
+        Decided,
+        Installing,
+    }
+
     public static TheoryData<string> Deployed => ["paxos", "raft", "wpaxos"];
+
+    /// <summary>The command always dies, together with no founder, the one that is at that stage, or all.</summary>
+    [Theory]
+    [InlineData("paxos", Stage.Uploading)]
+    [InlineData("paxos", Stage.Staged)]
+    [InlineData("paxos", Stage.Copying)]
+    [InlineData("paxos", Stage.Decided)]
+    [InlineData("paxos", Stage.Installing)]
+    [InlineData("raft", Stage.Decided)]
+    [InlineData("raft", Stage.Installing)]
+    [InlineData("wpaxos", Stage.Copying)]
+    [InlineData("wpaxos", Stage.Decided)]
+    [InlineData("wpaxos", Stage.Installing)]
+    public void A_restore_that_is_killed_leaves_all_keys_or_no_cluster(string protocol, Stage stage)
+    {
+        var watched = stage == Stage.Copying ? 1 : 0;
+        foreach (var victims in (int[][])[[], [watched], [0, 1, 2]])
+        {
+            using var founders = new Founders(protocol);
+            var store = founders.Cluster.Node(founders.Ids[watched]).Store;
+            var command = founders.Begin(0, founders.Build("file", "first", stage == Stage.Installing ? 24 : 0));
+            founders.Cluster.World.Run(() => IsAt(stage, store), TimeSpan.FromSeconds(10));
+            Assert.True(IsAt(stage, store));
+            command.Stop();
+            founders.Restart(victims);
+            founders.Run(TimeSpan.FromSeconds(5));
+
+            var hasCluster = founders.Started.Count > 0;
+            Assert.True(stage == Stage.Copying || hasCluster == (stage >= Stage.Decided));
+            if (hasCluster)
+            {
+                Assert.Equal("first", founders.AssertOneValue());
+            }
+
+            var answer = founders.Restore(0, founders.Build("file", "second"));
+
+            Assert.Equal(Founders.SourceOf("file"), answer.Source);
+            Assert.Equal(stage >= Stage.Copying ? "first" : "second", founders.AssertOneValue());
+        }
+    }
+
+    [Fact]
+    public void The_earlier_of_two_uploads_to_one_founder_is_refused()
+    {
+        foreach (var delay in (int[])[0, 1])
+        {
+            using var founders = new Founders("paxos");
+            var (one, two) = (founders.Build("one", "one", fillers: 8), founders.Build("two", "two", fillers: 8));
+            var store = founders.Cluster.Node(founders.Ids[0]).Store;
+            var earlier = founders.Begin(0, one);
+            founders.Cluster.World.Run(
+                () => InitialStateJournal.ReadParts(store).Count() >= delay, TimeSpan.FromSeconds(1));
+
+            var answer = founders.Restore(0, two);
+
+            Assert.Equal(BootstrapState.Refused, earlier.Last!.State);
+            Assert.StartsWith("another restore has begun", earlier.Last.Text, StringComparison.Ordinal);
+            Assert.Equal((Founders.SourceOf("two"), "two"), (answer.Source, founders.AssertOneValue()));
+        }
+    }
+
+    [Fact]
+    public void A_founder_that_has_voted_for_keys_reports_that_the_cluster_may_exist()
+    {
+        using var founders = new Founders("paxos");
+        var parts = founders.Build("file");
+        founders.Cluster.Network.Loses = sent => AsksForPart(sent, founders.Ids[2]);
+        var command = founders.Begin(0, parts);
+        founders.Run(TimeSpan.FromSeconds(1));
+        command.Stop();
+        founders.Cluster.Node(founders.Ids[2]).Crash();
+        founders.Restart([0]);
+        founders.Run(TimeSpan.FromSeconds(1));
+
+        var answer = founders.Ask(0, new BootstrapRequest { Restores = true, State = parts[0].State });
+
+        Assert.Equal(BootstrapState.Pending, answer.State);
+    }
+
+    /// <summary>Every second request for a part is lost, so the copy takes about half a minute.</summary>
+    [Fact]
+    public void A_proposer_finishes_a_slow_copy_of_an_earlier_restore()
+    {
+        using var founders = new Founders("paxos");
+        var (network, slow) = (founders.Cluster.Network, founders.Ids[1]);
+        network.Loses = sent => AsksForPart(sent, slow);
+        var command = founders.Begin(0, founders.Build("one", "one", fillers: 12));
+        founders.Run(TimeSpan.FromSeconds(2));
+        command.Stop();
+        founders.Restart([0, 1, 2]);
+        var requests = 0;
+        network.Loses = sent => AsksForPart(sent, slow) && requests++ % 2 == 0;
+
+        var answer = founders.Restore(1, founders.Build("two", "two"));
+
+        Assert.Equal((Founders.SourceOf("one"), "one"), (answer.Source, founders.AssertOneValue()));
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    public void The_history_begins_after_the_restored_keys(string protocol)
+    {
+        using var founders = new Founders(protocol);
+        var parts = founders.Build("file");
+        founders.Restore(0, parts);
+        founders.Run(TimeSpan.FromSeconds(2));
+        var client = founders.Cluster.AddClient([founders.Ids[1]]);
+
+        var scan = (ScanResult)client.Execute(new Scan(KeyRange.All) { KeysOnly = true }).Store!;
+        var written = scan.Entries.Max(static entry => entry.ModRevision);
+
+        Assert.InRange(parts[0].State.Length, s_keys.Length * ValueBytes, s_keys.Length * (ValueBytes + 100));
+        Assert.True(ReadFrom(written).Store is StoreRefusal { Fault: StoreFault.Compacted });
+        Assert.Equal(Outcome.Done, ReadFrom(scan.Revision + 1).Outcome);
+
+        Reply ReadFrom(long revision) => client.Execute(new ReadChanges([KeyRange.All], revision));
+    }
 
     /// <summary>The crashes are at evenly spaced times from the first part to the start of the roles.</summary>
     [Theory]
@@ -185,6 +315,22 @@ public sealed class InitialStateTests
         Assert.Equal(first, Epoch.Read(ref reader));
     }
 
+    private static bool AsksForPart(object sent, ReplicaId from) =>
+        sent is Envelope envelope && envelope.Messages.OfType<InitialPartRequest>().Any(one => one.From == from);
+
+    private static bool IsAt(Stage stage, IJournalStore store)
+    {
+        var (state, decided) = InitialStateJournal.Read(store);
+        var firstPart = InitialStateJournal.ReadParts(store).Select(static part => part.Number).FirstOrDefault(-1);
+        return stage switch
+        {
+            Stage.Uploading or Stage.Copying => state is null && firstPart == 0,
+            Stage.Staged => state is not null && decided is null,
+            Stage.Decided => decided is not null && firstPart == 0,
+            _ => decided is not null && firstPart > 0,
+        };
+    }
+
     /// <summary>Three empty replicas. The simulator's checks do not know restored keys, so they are off.</summary>
     private sealed class Founders : IDisposable
     {
@@ -217,12 +363,15 @@ public sealed class InitialStateTests
             System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(file)));
 
         /// <summary>The values are so long that the state has several parts.</summary>
-        public List<UploadPart> Build(string file, string value = "v")
+        /// <param name="fillers">How many more keys it has. With 24, the installation takes two commits.</param>
+        public List<UploadPart> Build(string file, string value = "v", int fillers = 0)
         {
             var layout = IInstallsState.Of(Cluster.Protocol)!.Layout;
             var machine = new ExecutionLedger(static () => new KeyValueStore()).Create(Ids[0]);
             var store = new InitialStore(layout!.Value, machine, Cluster.Settings, new RaiseFloors(0, 0));
-            Assert.All(s_keys, key => Assert.Null(store.Execute(new Set(key, value.PadRight(200_000))).Error));
+            Assert.All(
+                s_keys.Concat(Enumerable.Range(0, fillers).Select(static number => $"filler/{number}")),
+                key => Assert.Null(store.Execute(new Set(key, value.PadRight(ValueBytes))).Error));
             List<byte[]> parts = [];
             var state = store.Export(SourceOf(file), quotaBytes: 0, part => parts.Add(part.ToArray()));
             Assert.True(parts.Count > 1);
@@ -324,7 +473,7 @@ public sealed class InitialStateTests
             {
                 Send(_parts[(int)answer.NextPart]);
             }
-            else if (answer.State != BootstrapState.Exists)
+            else if (answer.State is not (BootstrapState.Exists or BootstrapState.Refused))
             {
                 var isStored = answer.Text.EndsWith("has stored the keys", StringComparison.Ordinal);
                 _cluster.World.ScheduleOnce(TimeSpan.FromMilliseconds(isStored ? 1 : 100), Request);

@@ -127,13 +127,35 @@ internal sealed class ClusterBootstrap(
 
         var outcome = fetch.IsActive
             ? PartOutcome.Unexpected
-            : staged.Add(part.State, part.Number, part.Bytes, () => reply(AskForPart(part.State)));
-        if (outcome != PartOutcome.Stored)
+            : staged.Add(part.State, part.Number, part.Bytes, OnDurable);
+        if (outcome == PartOutcome.Damaged)
         {
-            reply(outcome == PartOutcome.Damaged
-                ? new(BootstrapState.Refused, $"the keys that {state.Self} has received do not match their checksum")
-                : new(BootstrapState.Waiting, $"{state.Self} has restarted, or takes part in another restore"));
+            reply(new(BootstrapState.Refused, $"the keys that {state.Self} has received do not match their checksum"));
         }
+        else if (outcome == PartOutcome.Unexpected)
+        {
+            reply(RefuseReplaced(part.State)
+                ?? new(BootstrapState.Waiting, $"{state.Self} has restarted, or takes part in another restore"));
+        }
+
+        void OnDurable() => reply(RefuseReplaced(part.State) ?? AskForPart(part.State));
+    }
+
+    /// <summary>
+    /// The later of two uploads continues, because the command of the earlier one may have been killed. If the earlier
+    /// one started again, each would keep replacing the other.
+    /// </summary>
+    /// <returns>Null unless another upload has replaced this state.</returns>
+    private BootstrapAnswer? RefuseReplaced(InitialState uploaded)
+    {
+        // The command's next request completes the cluster of a vote or a copy, and reports its source.
+        if (staged.Vote is not null || fetch.IsActive || !staged.HasOtherThan(uploaded))
+        {
+            return null;
+        }
+
+        return new(BootstrapState.Refused, $"another restore has begun to upload its keys to {state.Self}, and "
+            + "continues instead of this one; check its result, and run only one restore at a time");
     }
 
     private BootstrapAnswer AskForPart(InitialState? wanted)

@@ -61,6 +61,9 @@ internal sealed class StagedState
     /// <summary>Whether all parts of the state are durable.</summary>
     public bool Has(InitialState? state) => state is not null && state == _complete;
 
+    /// <summary>Whether this founder has, or is receiving, a state other than this one.</summary>
+    public bool HasOtherThan(InitialState state) => (_transfer?.State ?? _complete ?? state) != state;
+
     public long NextPartOf(InitialState? state) => _transfer is { } open && open.State == state ? open.Next : 0;
 
     /// <summary>Null unless the state is complete, and has such a part.</summary>

@@ -68,6 +68,10 @@ internal sealed class ClusterCreation(
 
                 (sent, hasUploaded) = (answer.NextPart, true);
                 answer = await founder.UploadAsync(file.Read(sent));
+                if (sent == file.State.Parts - 1 && answer.State == BootstrapState.Waiting)
+                {
+                    return await founder.RequestAsync(request);
+                }
             }
 
             return answer;
