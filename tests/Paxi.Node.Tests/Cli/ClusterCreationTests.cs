@@ -45,6 +45,7 @@ public sealed class ClusterCreationTests : CommandLineSpec
             var again = await RunAsync($"restore {file} {at}");
             Assert.Equal(bootstraps ? 1 : 0, again.Status);
             Assert.Equal(!bootstraps, again.Out.StartsWith("nothing was changed", StringComparison.Ordinal));
+            Assert.Equal(!bootstraps, again.Error.Contains("paxi quota ", StringComparison.Ordinal));
             Assert.Equal(1, (await RunAsync($"restore {WriteFile("other", "w")} {at}")).Status);
             var saved = await RunAsync($"export {PathOf("saved")} {at}");
             Assert.True(saved.Status == 0, saved.Error);

@@ -113,6 +113,21 @@ public sealed class InitialStateTests
         Assert.Equal(BootstrapState.Pending, answer.State);
     }
 
+    [Fact]
+    public void A_founder_that_is_copying_keys_reports_that_the_cluster_may_exist()
+    {
+        using var founders = new Founders("paxos");
+        var slow = founders.Ids[1];
+        founders.Cluster.Network.Loses = sent => AsksForPart(sent, slow);
+        var parts = founders.Build("one", "one");
+        founders.Begin(0, parts);
+        founders.Run(TimeSpan.FromSeconds(2));
+
+        var request = new BootstrapRequest { Restores = true, State = parts[0].State };
+        Assert.Equal(BootstrapState.Pending, founders.Ask(1, request).State);
+        Assert.Equal(BootstrapState.Pending, founders.Ask(1, parts[0]).State);
+    }
+
     /// <summary>Every second request for a part is lost, so the copy takes about half a minute.</summary>
     [Fact]
     public void A_proposer_finishes_a_slow_copy_of_an_earlier_restore()

@@ -106,7 +106,8 @@ internal sealed class ClusterBootstrap(
         return new(BootstrapState.Proposed, $"not all of {string.Join(", ", state.Current.Voters)} have voted for the "
             + "new cluster; each must keep running, and none may know of another cluster"
             + (initial is null ? "" : ". A replica that lacks the quota, memory or disk space for the keys logs that; "
-                + "raise its limit and restart it, or empty the data directories of all initial voters"));
+                + "raise its limit and restart it. To give up the restore, stop all initial voters and empty their "
+                + "data directories"));
     }
 
     /// <param name="reply">Is called once. If the part is stored, that happens when it is durable.</param>
@@ -125,9 +126,13 @@ internal sealed class ClusterBootstrap(
             return;
         }
 
-        var outcome = fetch.IsActive
-            ? PartOutcome.Unexpected
-            : staged.Add(part.State, part.Number, part.Bytes, OnDurable);
+        if (fetch.IsActive)
+        {
+            reply(AskForPart(part.State));
+            return;
+        }
+
+        var outcome = staged.Add(part.State, part.Number, part.Bytes, OnDurable);
         if (outcome == PartOutcome.Damaged)
         {
             reply(new(BootstrapState.Refused, $"the keys that {state.Self} has received do not match their checksum"));
@@ -166,9 +171,10 @@ internal sealed class ClusterBootstrap(
                 + "can begin with the keys of a file");
         }
 
+        // The vote that follows the copy can create the cluster without a further request.
         if (fetch.IsActive)
         {
-            return new(BootstrapState.Waiting, $"{state.Self} is copying the keys of an earlier restore");
+            return new(BootstrapState.Pending, $"{state.Self} is copying the keys of an earlier restore");
         }
 
         return staged.Has(wanted)

@@ -200,7 +200,7 @@ internal static class BackupSubcommands
             var protocol = await ClusterProtocol.AskAsync(call, cluster, cancellation);
             if (!choices.Overwrites && await ClusterKeys.AnyKeyAsync(call, cluster, cancellation) is { } key)
             {
-                var repeated = export is null ? null : await export.TryReportRepeatedAsync(call, creation);
+                var repeated = export is null ? null : await export.TryReportRepeatedAsync(call, protocol, creation);
                 return repeated ?? call.NotDone(Outcome.Failed, "failed, without effect",
                     $"the cluster already has keys, such as {Inputs.Quote(key)}; restore into a new one, or use "
                     + (export is null ? "--overwrite to resume an interrupted restore" : "--overwrite"));

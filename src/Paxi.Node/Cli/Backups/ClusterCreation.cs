@@ -28,12 +28,12 @@ internal sealed class ClusterCreation(
         }
     }
 
-    /// <summary>The founder's size of the history; null if it runs an older release.</summary>
+    /// <summary>The answer has the founder's size of the history, unless a cluster exists by then.</summary>
     /// <exception cref="PaxiException">No founder has answered.</exception>
-    public async Task<long?> ReadHistoryBytesAsync()
+    public async Task<BootstrapAnswer> AskForHistoryAsync()
     {
         var request = _request with { Restores = true, AsksForHistory = true };
-        return (await RunAsync(() => founder.RequestAsync(request), Timeout)).Last.HistoryBytes;
+        return (await RunAsync(() => founder.RequestAsync(request), Timeout)).Last;
     }
 
     /// <returns>False if the cluster has existed before, or was created empty.</returns>

@@ -47,8 +47,13 @@ internal sealed class ExportRestore
         var layout = LayoutFor(settings)!.Value;
         var protocol = layout == StateLayout.Snapshot ? ClusterProtocol.TotalOrder : new ClusterProtocol(settings);
         var preparation = Prepare(protocol);
-        var historyBytes = layout == StateLayout.Snapshot ? await creation.ReadHistoryBytesAsync() : null;
-        var built = await BuildAsync(preparation, protocol, layout, settings, historyBytes);
+        var described = layout == StateLayout.Snapshot ? await creation.AskForHistoryAsync() : null;
+        if (described?.State == BootstrapState.Exists)
+        {
+            return null;
+        }
+
+        var built = await BuildAsync(preparation, protocol, layout, settings, described?.HistoryBytes);
         using (built.File)
         {
             if (!await creation.CreateAsync(built.File))
@@ -69,13 +74,7 @@ internal sealed class ExportRestore
 
     public async Task<int> WriteAsync(StoreCall call, ClusterProtocol protocol)
     {
-        if (_summary.Limits is { } limits)
-        {
-            var hasHistory = protocol.HasTotalOrder && limits.HistoryBytes is not null;
-            var current = await ClusterLimits.ReadAsync(call, _cluster, hasHistory, _cancellation);
-            ClusterLimits.ReportDifferences(_context.Error, limits, current);
-        }
-
+        await ReportLimitsAsync(call, protocol);
         var preparation = Prepare(protocol);
         var lockFloor = await preparation.BeforeRestoreAsync(call, _placement, _cancellation);
         var import = await preparation.CreateImportAsync(call, lockFloor, _timeToLive, _cancellation);
@@ -94,12 +93,35 @@ internal sealed class ExportRestore
     }
 
     /// <summary>Reports a repeated restore whose first attempt has succeeded; null for any other cluster.</summary>
-    public async Task<int?> TryReportRepeatedAsync(StoreCall call, ClusterCreation creation) =>
-        _cluster.Channel is not null && await creation.IsCreatedFromAsync(_source.Hash())
-            ? call.Done(
-                "nothing was changed: the cluster was created from this file; use --overwrite to write its keys again",
-                json => Write(json, ImportCounts.None))
-            : null;
+    public async Task<int?> TryReportRepeatedAsync(StoreCall call, ClusterProtocol protocol, ClusterCreation creation)
+    {
+        if (_cluster.Channel is null || !await creation.IsCreatedFromAsync(_source.Hash()))
+        {
+            return null;
+        }
+
+        // The first attempt may have ended before it printed the differences.
+        await ReportLimitsAsync(call, protocol);
+        if (_placement is not null)
+        {
+            var floors = protocol.HasFloors ? await ClusterFloors.ReadAnyAsync(_cluster, _cancellation) : null;
+            _placement.ReportDifferences(_context.Error, floors?.Newest?.Placement?.ToPlacement());
+        }
+
+        return call.Done(
+            "nothing was changed: the cluster was created from this file; use --overwrite to write its keys again",
+            json => Write(json, ImportCounts.None));
+    }
+
+    private async Task ReportLimitsAsync(StoreCall call, ClusterProtocol protocol)
+    {
+        if (_summary.Limits is { } limits)
+        {
+            var hasHistory = protocol.HasTotalOrder && limits.HistoryBytes is not null;
+            var current = await ClusterLimits.ReadAsync(call, _cluster, hasHistory, _cancellation);
+            ClusterLimits.ReportDifferences(_context.Error, limits, current);
+        }
+    }
 
     private RestorePreparation Prepare(ClusterProtocol protocol)
     {
