@@ -3,7 +3,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Bench.Processes;
-using Paxi.Node.Common;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Jobs;
@@ -13,8 +12,6 @@ internal sealed class PaxiJobSystem(string algorithm, PaxiBuild build, string di
 {
     /// <summary>As in etcd, a second member then holds each write, and a linearizable read writes nothing.</summary>
     private const string WPaxosSettings = "grid.fz = 1\nread = leader";
-
-    private static readonly TimeSpan s_listenInterval = TimeSpan.FromMilliseconds(20);
 
     private LocalCluster? _cluster;
     private PaxiClient? _client;
@@ -35,20 +32,8 @@ internal sealed class PaxiJobSystem(string algorithm, PaxiBuild build, string di
 
     public override async Task RestoreAsync(CancellationToken cancellationToken)
     {
-        var cluster = await StartAsync(LocalCluster.StartEmpty);
-        await cluster.WhileAliveAsync(UntilListeningAsync, cancellationToken);
+        await StartAsync(LocalCluster.StartEmpty);
         await RunCommandAsync(["restore", BackupFile], onLine: null, cancellationToken);
-
-        // The command fails at once if no replica has opened its port.
-        async Task<bool> UntilListeningAsync(CancellationToken cancellation)
-        {
-            while (await Listeners.FindNobodyAsync(cluster.Settings, cluster.Settings.Ids[0], cancellation) is not null)
-            {
-                await Task.Delay(s_listenInterval, cancellation);
-            }
-
-            return true;
-        }
     }
 
     public override Task ConnectAsync(CancellationToken cancellationToken)

@@ -65,6 +65,19 @@ public sealed class ClusterCreationTests : CommandLineSpec
                 : Encoding.UTF8.GetString(OffsetImport.Takes(key) ? key.Value[..2] : key.Value));
     }
 
+    [Fact]
+    public async Task It_waits_for_replicas_that_start_after_it()
+    {
+        await using var cluster = new TestCluster(1) { Bootstraps = false };
+        var restoring = RunAsync($"restore {WriteFile("keys", "v")} --config {cluster.ConfigurationFile} --timeout 60");
+        await cluster.StartAsync(1);
+
+        var ran = await restoring;
+
+        Assert.True(ran.Status == 0, ran.Error);
+        Assert.Equal("v", await cluster.GetAsync(1, "a"));
+    }
+
     /// <summary>These releases saved no TTL, and their last lines differ.</summary>
     [Theory]
     [InlineData("paxos")]

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Invocation;
 using Paxi.Actors.Clients;
 using Paxi.Node.Common;
+using Paxi.Node.Embedded;
 using Paxi.Node.Export;
 
 namespace Paxi.Node.Cli;
@@ -170,7 +171,7 @@ internal static class BackupSubcommands
         var creation = new ClusterCreation(founder, choices.ConfirmsSingleVoter, report.Timeout, cancellation);
         try
         {
-            if (await founder.FindWaitingAsync() is { } waiting)
+            if (await founder.FindWaitingAsync(report.Timeout ?? AdminChannel.DefaultTimeout) is { } waiting)
             {
                 if (export is null || ExportRestore.LayoutFor(waiting) is null)
                 {

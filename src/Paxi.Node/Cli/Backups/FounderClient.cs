@@ -18,19 +18,24 @@ internal sealed class FounderClient(IClusterAccess cluster, CancellationToken ca
     private AdminConnection? _connection;
 
     /// <summary>Finds out whether the replicas wait for their bootstrap.</summary>
+    /// <param name="timeout">How long to wait for replicas that are starting.</param>
     /// <returns>Their settings if they may; null if one knows a cluster, or if none answers.</returns>
-    public async Task<PaxiSettings?> FindWaitingAsync()
+    public async Task<PaxiSettings?> FindWaitingAsync(TimeSpan timeout)
     {
         var own = cluster.Settings;
-        if (cluster.Channel is not { } channel
-            || await Listeners.FindNobodyAsync(own, cluster.Nearest ?? own.Ids[0], cancellation) is not null)
+        if (cluster.Channel is not { } channel)
         {
             return null;
         }
 
-        // A process opens its port shortly before its replica answers.
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < AdminChannel.DefaultTimeout;)
+        // If this gave up before the replicas answer, the caller would wait for a cluster that nobody creates.
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < timeout; await Task.Delay(s_pause, cancellation))
         {
+            if (await Listeners.FindNobodyAsync(own, cluster.Nearest ?? own.Ids[0], cancellation) is not null)
+            {
+                continue;
+            }
+
             ClusterInfo? waiting = null;
             await foreach (var answer in Task.WhenEach(own.Replicas.Select(replica =>
                 (channel.FindLoopback(replica.Id) ?? channel).DescribeAsync(replica, timeout: null, cancellation))))
@@ -58,8 +63,6 @@ internal sealed class FounderClient(IClusterAccess cluster, CancellationToken ca
             {
                 return waiting.ForClient($"replica {waiting.From}", MachineSettings.Of(own));
             }
-
-            await Task.Delay(s_pause, cancellation);
         }
 
         return null;
