@@ -6,6 +6,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Node.Cli;
 using Paxi.Node.Export;
 using Paxi.Node.Tests.Hosting;
 using Xunit;
@@ -203,6 +204,9 @@ public sealed class ClusterCreationTests : CommandLineSpec
             return (await admin.BootstrapAsync(request with { State = null })).State == BootstrapState.Proposed;
         }
     }
+
+    private protected override IClusterAccess Open(string? config) =>
+        ClusterAccess.Load(config, SettingsOverrides.None);
 
     private string WriteFile(string name, string value)
     {

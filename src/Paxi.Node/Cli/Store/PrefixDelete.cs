@@ -100,8 +100,9 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
                 hasBegun = true;
                 context.Error.WriteLine("this protocol deletes the keys in steps, not atomically");
             }
-            else if (deleted > 0)
+            else if (deleted > _deleted)
             {
+                _deleted = deleted;
                 context.Error.WriteLine($"deleted {deleted} keys so far");
             }
         }
