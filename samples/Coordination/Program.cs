@@ -32,6 +32,13 @@ await foreach (var change in paxi.WatchAsync(KeyRange.Of("config/colour"), fromR
     break;  // It goes on until the loop is left or cancelled.
 }
 
+await foreach (var mirror in paxi.MirrorAsync("config/"))
+{
+    Console.WriteLine($"{mirror.State}: {mirror.Entries.Count} keys, of which {mirror.Changes.Count} have changed");
+    Console.WriteLine(mirror.Entries["config/colour"].Text);  // green
+    break;  // It also goes on until the loop is left or cancelled.
+}
+
 await using (var lease = await paxi.GrantLeaseAsync(TimeSpan.FromSeconds(10)))
 {
     await paxi.PutAsync(new Put("services/web/1", "10.0.0.7:80"u8.ToArray()) { Lease = lease.Id });

@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -9,15 +8,11 @@ using Paxi.Actors.Store;
 namespace Paxi.Configuration;
 
 /// <summary>
-/// Loads configuration by scanning the prefix at one revision and watching it from the next, so the data is always a
-/// consistent snapshot. Per-object protocols have no store-wide revision, so there it merges changes key by key.
-/// It scans again after a compaction or a reset, and reports a reset to <c>OnError</c>.
+/// Loads configuration with one scan of the prefix, and then reloads it from a mirror that continues from that scan.
+/// It reports a reset of the store to <c>OnError</c>.
 /// </summary>
 internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) : ConfigurationProvider, IDisposable
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(10);
-
     private static readonly Action<ILogger, string, Exception> LogFault = LoggerMessage.Define<string>(
         LogLevel.Warning, new EventId(1, "LoadFailed"), "Loading the configuration below '{Prefix}' failed.");
 
@@ -29,54 +24,41 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     private readonly string _prefix = source.Prefix is "" or [.., '/'] ? source.Prefix : source.Prefix + "/";
     private readonly CancellationTokenSource _disposed = new();
     private readonly Lock _gate = new();
-    private readonly KeyEntries _keys = new();
 
-    /// <summary>The keys at a revision of the store. While that is 0, <see cref="_keys"/> has the keys.</summary>
-    private Dictionary<string, StoreEntry> _entries = [];
-    private long _revision;
+    /// <summary>Held during <see cref="Load"/>, so that scans are published in order.</summary>
+    private readonly Lock _loading = new();
+
+    /// <summary>The keys behind the current data; null until a scan has succeeded.</summary>
+    private MirrorSnapshot? _published;
+
+    /// <summary>Stops the current mirror; null until the first one starts.</summary>
+    private CancellationTokenSource? _following;
     private PaxiClient? _ownClient;
-    private int _isFollowing;
+
+    private KeyRange Range => KeyRange.Prefix(_prefix);
 
     public override void Load()
     {
-        Scanned? scanned = null;
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token);
-        try
+        lock (_loading)
         {
-            var client = Connect();
-            timeout.CancelAfter(source.LoadTimeout);
-
-            // One replica's copy may lack any key, so it suffices only for an application that can start without them.
-            var scanning = source.Optional
-                ? ScanAsync(client, source.LoadTimeout / 2, timeout.Token)
-                : ScanCompletelyAsync(client, timeout.Token).WaitAsync(timeout.Token);
-            scanned = scanning.GetAwaiter().GetResult();
-            Publish();
-        }
-        catch (Exception fault)
-            when (fault is PaxiException or OperationCanceledException or Actors.Configuration.ConfigurationException)
-        {
-            var reason = fault is OperationCanceledException ? $"no answer within {source.LoadTimeout}" : fault.Message;
-            var error = new InvalidOperationException(
-                $"the configuration below '{_prefix}' cannot be read from Paxi: {reason}", fault);
-            if (!source.Optional)
+            // A mirror that ran during the scan could publish newer values, which the scan would then replace.
+            _following?.Cancel();
+            _following?.Dispose();
+            var isRunning = _following is not null;
+            _following = null;
+            try
             {
-                // Nobody disposes of a provider whose first load has thrown.
-                if (_isFollowing == 0)
-                {
-                    Disconnect();
-                }
-
-                throw error;
+                LoadOnce(isRunning);
+                isRunning = true;
             }
-
-            Report(error);
-        }
-
-        ReportIfLocal(scanned);
-        if (source.ReloadOnChange && Interlocked.Exchange(ref _isFollowing, 1) == 0)
-        {
-            _ = Task.Run(() => FollowAsync(scanned?.Revision, _disposed.Token));
+            finally
+            {
+                if (isRunning && source.ReloadOnChange)
+                {
+                    _following = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token);
+                    _ = FollowAsync(_following.Token);
+                }
+            }
         }
     }
 
@@ -88,7 +70,45 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
 
     public override string ToString() => $"{nameof(PaxiConfigurationProvider)} for '{_prefix}'";
 
-    private static TimeSpan Doubled(TimeSpan pause) => pause * 2 < MaxPause ? pause * 2 : MaxPause;
+    private void LoadOnce(bool isRunning)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token);
+        try
+        {
+            var client = Connect();
+            timeout.CancelAfter(source.LoadTimeout);
+
+            // One replica's copy may lack any key, so it suffices only for an application that can start without them.
+            var scanning = source.Optional && _published is null
+                ? ScanOrCopyAsync(client, timeout.Token)
+                : ScanCompletelyAsync(client, timeout.Token);
+            var (snapshot, obstacle) = scanning.WaitAsync(timeout.Token).GetAwaiter().GetResult();
+            Publish(snapshot, _disposed.Token);
+            if (obstacle is not null)
+            {
+                Report(obstacle, LogLocalScan);
+            }
+        }
+        catch (Exception fault)
+            when (fault is PaxiException or OperationCanceledException or Actors.Configuration.ConfigurationException)
+        {
+            var reason = fault is OperationCanceledException ? $"no answer within {source.LoadTimeout}" : fault.Message;
+            var error = new InvalidOperationException(
+                $"the configuration below '{_prefix}' cannot be read from Paxi: {reason}", fault);
+            if (!source.Optional)
+            {
+                // Nobody disposes of a provider whose first load has thrown.
+                if (!isRunning)
+                {
+                    Disconnect();
+                }
+
+                throw error;
+            }
+
+            Report(error, LogFault);
+        }
+    }
 
     private IPaxiClient Connect()
     {
@@ -110,153 +130,69 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         own?.Dispose();
     }
 
-    /// <param name="revision">The revision of the initial scan, or null if that scan failed.</param>
-    private async Task FollowAsync(long? revision, CancellationToken disposed)
+    private async Task FollowAsync(CancellationToken stopped)
     {
-        for (var pause = FirstPause; !disposed.IsCancellationRequested; revision = null)
+        // Listeners and error handlers must not run within Load.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        for (var failures = 0; !stopped.IsCancellationRequested; failures++)
         {
             try
             {
-                var client = Connect();
-                if (revision is null)
+                var mirror = new RangeMirror(StoreClient.Of(Connect()), Range, OnMirrorFault);
+                await foreach (var snapshot in mirror.FollowAsync(_published, stopped).ConfigureAwait(false))
                 {
-                    var scanned = await ScanAsync(client, Timeout.InfiniteTimeSpan, disposed).ConfigureAwait(false);
-                    revision = scanned.Revision;
-                    ReloadIf(Publish());
-                    ReportIfLocal(scanned);
-                }
-
-                if (revision == 0)
-                {
-                    await FollowKeysAsync(client, () => pause = FirstPause, disposed).ConfigureAwait(false);
-                }
-
-                // A revision that is larger than a page comes in several batches.
-                var waiting = new List<KeyChange>();
-                var options = new WatchOptions { FromRevision = revision.Value + 1 };
-                await foreach (var batch in client.WatchBatchesAsync(KeyRange.Prefix(_prefix), options, disposed).ConfigureAwait(false))
-                {
-                    if (batch.Revision < revision)
+                    failures = snapshot.State == MirrorState.Ready ? 0 : failures;
+                    if (snapshot.Changes.Count > 0)
                     {
-                        // To the watch this looks like a start in the future, but the scan has seen that revision.
-                        throw new InvalidOperationException(
-                            $"the store was reset: it went back from revision {revision} to {batch.Revision}");
+                        ReloadIf(Publish(snapshot, stopped));
                     }
-
-                    waiting.AddRange(batch.Changes);
-                    ReloadIf(Apply(waiting, batch.Revision));
-                    pause = batch.Changes.Count > 0 ? FirstPause : pause;
                 }
             }
             catch (Exception fault)
             {
-                var isBehind = fault is StoreRefusedException { Fault: StoreFault.Compacted, IsReset: false };
-                if (!isBehind && !disposed.IsCancellationRequested)
+                if (!stopped.IsCancellationRequested)
                 {
-                    Report(fault);
+                    ReportInBackground(fault, LogFault);
                 }
             }
 
-            await Task.Delay(pause, disposed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            pause = Doubled(pause);
-        }
-    }
-
-    /// <summary>Watches the prefix on a per-object protocol. Changes are applied without waiting for a scan.</summary>
-    private async Task FollowKeysAsync(IPaxiClient client, Action progressed, CancellationToken disposed)
-    {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(disposed);
-        var gaps = Channel.CreateBounded<bool>(1);
-        var reconciling = ReconcileAsync(client, gaps.Reader, ended.Token);
-        try
-        {
-            // A key may have changed before the watch began, so its start counts as a gap.
-            var isFirst = true;
-            var batches = client.WatchBatchesAsync(KeyRange.Prefix(_prefix), new WatchOptions(), disposed);
-            await foreach (var batch in batches.ConfigureAwait(false))
-            {
-                lock (_gate)
-                {
-                    if (isFirst)
-                    {
-                        _keys.BeginWatch();
-                    }
-
-                    foreach (var change in batch.Changes)
-                    {
-                        _keys.Apply(change);
-                    }
-                }
-
-                if (isFirst || batch.HasGap)
-                {
-                    gaps.Writer.TryWrite(true);
-                }
-
-                isFirst = false;
-
-                ReloadIf(Publish());
-                progressed();
-            }
-        }
-        finally
-        {
-            await ended.CancelAsync().ConfigureAwait(false);
-            await reconciling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    /// <summary>Rescans after each gap in the watch until a complete scan succeeds. Reports the first error.</summary>
-    private async Task ReconcileAsync(IPaxiClient client, ChannelReader<bool> gaps, CancellationToken ended)
-    {
-        await foreach (var _ in gaps.ReadAllAsync(ended).ConfigureAwait(false))
-        {
-            for (var pause = FirstPause; ; pause = Doubled(pause))
-            {
-                try
-                {
-                    var scanned = await ScanAsync(client, Timeout.InfiniteTimeSpan, ended).ConfigureAwait(false);
-                    ReloadIf(Publish());
-                    if (scanned.Obstacle is null)
-                    {
-                        break;
-                    }
-
-                    ReportIfLocal(pause == FirstPause ? scanned : null);
-                }
-                catch (Exception fault) when (!ended.IsCancellationRequested)
-                {
-                    if (pause == FirstPause)
-                    {
-                        Report(fault);
-                    }
-                }
-
-                await Task.Delay(pause, ended).ConfigureAwait(false);
-            }
+            var pause = RetryPause.After(failures);
+            await Task.Delay(pause, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await PollAsync(stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     /// <summary>
-    /// Scans the prefix, and leaves publishing to the caller. Without a total order, a complete scan may need every
-    /// zone, so a local one takes its place if it fails or takes longer than <paramref name="localAfter"/>.
+    /// Keeps the data current in a store that refuses watches, as with <c>store.revisions = off</c>. Its failure needs
+    /// no report, because the next mirror reports the same cause.
     /// </summary>
-    private async Task<Scanned> ScanAsync(IPaxiClient client, TimeSpan localAfter, CancellationToken cancellation)
+    private async Task PollAsync(CancellationToken stopped)
+    {
+        stopped.ThrowIfCancellationRequested();
+        var scanned = await ScanCompletelyAsync(Connect(), stopped).ConfigureAwait(false);
+        ReloadIf(Publish(scanned.Snapshot, stopped));
+    }
+
+    /// <summary>
+    /// Without a total order, a complete scan may need every zone, so a local one takes its place if it fails or takes
+    /// half of the time.
+    /// </summary>
+    private async Task<Scanned> ScanOrCopyAsync(IPaxiClient client, CancellationToken cancellation)
     {
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var complete = ScanCompletelyAsync(client, abandoned.Token);
         try
         {
-            return await complete.WaitAsync(localAfter, cancellation).ConfigureAwait(false);
+            return await complete.WaitAsync(source.LoadTimeout / 2, cancellation).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is PaxiException or TimeoutException)
         {
             // With a total order, the complete scan may still succeed in time.
             var local = ScanLocallyAsync(client, abandoned.Token);
             await Task.WhenAny(local, complete).ConfigureAwait(false);
-            if (!complete.IsCompletedSuccessfully && await local.ConfigureAwait(false))
+            if (!complete.IsCompletedSuccessfully && await local.ConfigureAwait(false) is { } copy)
             {
-                return new Scanned(0, fault);
+                return new Scanned(copy, fault);
             }
 
             return await complete.ConfigureAwait(false);
@@ -267,79 +203,26 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
     }
 
-    private async Task<Scanned> ScanCompletelyAsync(IPaxiClient client, CancellationToken cancellation)
-    {
-        var (startRevision, number) = BeginScan();
-        var (entries, revision) = await ReadAsync(client, ReadMode.Log, cancellation).ConfigureAwait(false);
-        lock (_gate)
-        {
-            if (revision == 0)
-            {
-                _keys.MergeComplete(number, entries);
-                entries = [];
-            }
-            else if (revision >= startRevision && revision < _revision)
-            {
-                // The watch has overtaken a scan that the application asked for. In contrast, a scan that is older than
-                // the revision known at its start means that the store was reset, and is applied.
-                return new Scanned(revision);
-            }
+    private async Task<Scanned> ScanCompletelyAsync(IPaxiClient client, CancellationToken cancellation) =>
+        new(await ScanAsync(client, ReadMode.Log, cancellation).ConfigureAwait(false));
 
-            (_entries, _revision) = (entries, revision);
-            return new Scanned(revision);
-        }
-    }
-
-    /// <summary>Merges one replica's copy into the keys. False if it cannot be read, or has a total order.</summary>
-    private async Task<bool> ScanLocallyAsync(IPaxiClient client, CancellationToken cancellation)
+    /// <summary>Returns one replica's copy; null if it cannot be read, or if the store has a total order.</summary>
+    private async Task<MirrorSnapshot?> ScanLocallyAsync(IPaxiClient client, CancellationToken cancellation)
     {
-        var (startRevision, number) = BeginScan();
         try
         {
-            if (startRevision != 0
-                || await ReadAsync(client, ReadMode.Any, cancellation).ConfigureAwait(false) is not (var entries, 0))
-            {
-                return false;
-            }
-
-            List<string> missing;
-            lock (_gate)
-            {
-                missing = _keys.MergeLocal(number, entries);
-            }
-
-            foreach (var key in missing)
-            {
-                var read = new Scan(KeyRange.Of(key)) { Mode = ReadMode.Any, KeysOnly = true };
-                if (await client.ScanPageAsync(read, cancellation).ConfigureAwait(false) is { Entries: [] } absent)
-                {
-                    lock (_gate)
-                    {
-                        _keys.Remove(key, absent.Revision);
-                    }
-                }
-            }
-
-            return true;
+            var copy = await ScanAsync(client, ReadMode.Any, cancellation).ConfigureAwait(false);
+            return copy.Revision == StoreResult.NoRevision ? copy : null;
         }
         catch (PaxiException)
         {
-            return false;
+            return null;
         }
     }
 
-    private (long Revision, long Number) BeginScan()
+    private async Task<MirrorSnapshot> ScanAsync(IPaxiClient client, ReadMode mode, CancellationToken cancellation)
     {
-        lock (_gate)
-        {
-            return (_revision, _keys.BeginScan());
-        }
-    }
-
-    private async Task<(Dictionary<string, StoreEntry> Entries, long Revision)> ReadAsync(
-        IPaxiClient client, ReadMode mode, CancellationToken cancellation)
-    {
-        var scan = new Scan(KeyRange.Prefix(_prefix)) { Mode = mode };
+        var scan = new Scan(Range) { Mode = mode };
         var entries = new Dictionary<string, StoreEntry>(StringComparer.Ordinal);
         ScanResult page;
         do
@@ -358,41 +241,19 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
         while (page.HasMore);
 
-        return (entries, Math.Max(scan.Revision, 0));
-    }
-
-    /// <summary>Applies and removes the changes up to that revision. Returns whether the data has changed.</summary>
-    private bool Apply(List<KeyChange> waiting, long revision)
-    {
-        lock (_gate)
-        {
-            var due = waiting.FindAll(change => change.Revision > _revision && change.Revision <= revision);
-            waiting.RemoveAll(change => change.Revision <= revision);
-            foreach (var change in due)
-            {
-                if (change.Entry is { } entry)
-                {
-                    _entries[change.Key] = entry;
-                }
-                else
-                {
-                    _entries.Remove(change.Key);
-                }
-
-                _revision = change.Revision;
-            }
-
-            return due.Count > 0 && Publish();
-        }
+        var state = mode == ReadMode.Any ? MirrorState.Stale : MirrorState.Ready;
+        return new MirrorSnapshot(state, entries, []) { Revision = MissingRevisions.Mark(scan.Revision) };
     }
 
     /// <summary>Returns whether the configuration has changed. Readers take no lock, so they get a copy.</summary>
-    private bool Publish()
+    /// <param name="stopped">Cancelled if a later load has taken over.</param>
+    private bool Publish(MirrorSnapshot snapshot, CancellationToken stopped)
     {
         lock (_gate)
         {
+            stopped.ThrowIfCancellationRequested();
             var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-            foreach (var entry in (_revision == 0 ? _keys.Present : _entries.Values)
+            foreach (var entry in snapshot.Entries.Values
                 .Where(entry => entry.Key.Length > _prefix.Length)
                 .OrderByDescending(static entry => entry.ModRevision)
                 .ThenBy(static entry => entry.Key, StringComparer.Ordinal))
@@ -402,6 +263,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
 
             var previous = Data;
             Data = data;
+            _published = snapshot;
             return data.Count != previous.Count
                 || data.Any(pair => !previous.TryGetValue(pair.Key, out var value) || value != pair.Value);
         }
@@ -418,33 +280,32 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
         catch (AggregateException fault)
         {
-            // A listener failed, for example on invalid options. The watch continues, to deliver the correction.
-            Report(fault);
+            // A listener failed, for example on invalid options. The mirror continues, to deliver the correction.
+            ReportInBackground(fault, LogFault);
         }
     }
 
-    private void ReportIfLocal(Scanned? scanned)
-    {
-        if (scanned?.Obstacle is { } obstacle)
-        {
-            Report(obstacle, LogLocalScan);
-        }
-    }
+    private void OnMirrorFault(Exception fault) =>
+        ReportInBackground(fault, fault is StoreRefusedException { IsReset: true } ? LogFault : LogLocalScan);
 
-    private void Report(Exception fault, Action<ILogger, string, Exception>? log = null)
+    private void ReportInBackground(Exception fault, Action<ILogger, string, Exception> log)
     {
         try
         {
-            (log ?? LogFault)(_loggers.CreateLogger<PaxiConfigurationSource>(), _prefix, fault);
-            source.OnError?.Invoke(fault);
+            Report(fault, log);
         }
-        catch (Exception) when (_isFollowing == 1)
+        catch (Exception)
         {
             // The background task has no caller to throw to, and reloading must continue.
         }
     }
 
-    /// <param name="Revision">The store's revision, or 0 if it has none.</param>
+    private void Report(Exception fault, Action<ILogger, string, Exception> log)
+    {
+        log(_loggers.CreateLogger<PaxiConfigurationSource>(), _prefix, fault);
+        source.OnError?.Invoke(fault);
+    }
+
     /// <param name="Obstacle">Why the scan was only local; null if it was complete.</param>
-    private sealed record Scanned(long Revision, Exception? Obstacle = null);
+    private sealed record Scanned(MirrorSnapshot Snapshot, Exception? Obstacle = null);
 }

@@ -99,39 +99,30 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
     }
 
     [Fact]
-    public void ScansAndChangesOfSingleKeysAreMergedByRevision()
+    public async Task AStoreThatRefusesWatchesIsPolled()
     {
-        var keys = new KeyEntries();
-        keys.MergeComplete(keys.BeginScan(), Scanned(("deleted", 2), ("missed", 2), ("newer", 2), ("restored", 9)));
-        var (older, scan) = (keys.BeginScan(), keys.BeginScan());
-        keys.Apply(new KeyChange("deleted", 3, null, null));
-        keys.Apply(new KeyChange("newer", 4, Entry("newer", 4), null));
-        keys.Apply(new KeyChange("created", 2, Entry("created", 2), null));
-        keys.MergeComplete(scan, Scanned(("deleted", 2), ("newer", 3), ("restored", 2)));
-        keys.MergeComplete(older, Scanned(("missed", 2)));
-        keys.Apply(new KeyChange("newer", 3, Entry("newer", 3), null));
+        await using var other = await TestKit.InMemoryReplica.StartAsync(
+            Protocols.ProtocolList.Find("wpaxos"), settings: "store.revisions = off");
+        await other.Client.SetAsync("app/a", "1");
+        using var configuration = Build(source => (source.Client, source.Prefix) = (other.Client, "app"));
+        await Eventually.TrueAsync(() => !_errors.IsEmpty);
+        await other.Client.SetAsync("app/a", "2");
+        await Eventually.TrueAsync(() => configuration["a"] == "2");
+    }
 
-        // A replica that lags has neither the delete nor the new key.
-        Assert.Equal(
-            ["created"], keys.MergeLocal(keys.BeginScan(), Scanned(("deleted", 2), ("newer", 2), ("restored", 2))));
-        keys.Remove("created", 0);
-        Assert.Equal(
-            [("created", 2L), ("newer", 4L), ("restored", 2L)],
-            keys.Present.Select(static entry => (entry.Key, entry.ModRevision)).Order());
+    [Fact]
+    public async Task ItKeepsFollowingAfterAReloadThatSucceedsOrFails()
+    {
+        using var configuration = Build();
+        await WriteAsync(("a", "1"));
+        configuration.Reload();
+        Assert.Equal("1", configuration["a"]);
 
-        // A complete scan forgets the deletes, and from then on the watch reports every new key.
-        keys.BeginWatch();
-        keys.MergeComplete(keys.BeginScan(), Scanned());
-        keys.MergeLocal(keys.BeginScan(), Scanned(("deleted", 2)));
-        Assert.Empty(keys.Present);
-        keys.BeginWatch();
-        keys.MergeLocal(keys.BeginScan(), Scanned(("between watches", 2)));
-        Assert.Single(keys.Present);
-
-        static StoreEntry Entry(string key, long revision) => new(key, default, 2, revision, 1, 0);
-
-        static Dictionary<string, StoreEntry> Scanned(params (string Key, long Revision)[] entries) =>
-            entries.ToDictionary(static entry => entry.Key, static entry => Entry(entry.Key, entry.Revision));
+        _line.IsCut = true;
+        Assert.Throws<InvalidOperationException>(configuration.Reload);
+        await WriteAsync(("a", "2"));
+        _line.IsCut = false;
+        await Eventually.TrueAsync(() => configuration["a"] == "2");
     }
 
     [Fact]
@@ -217,6 +208,7 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
         var empty = new Reply { Outcome = Outcome.Done, Store = new ChangesResult([], 2, 0) { Revision = 1 } };
         _line.Intercept = command => command is ReadChanges ? Task.FromResult(empty) : null;
         await Eventually.TrueAsync(() => !_errors.IsEmpty);
+        _line.Intercept = null;
         await WriteAsync(("a", "3"));
         await Eventually.TrueAsync(() => configuration["a"] == "3");
         Assert.All(

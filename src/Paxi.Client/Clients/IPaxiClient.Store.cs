@@ -163,6 +163,21 @@ public partial interface IPaxiClient
         StoreClient.Of(this).Watches.BatchesAsync(range, options, cancellationToken);
 
     /// <summary>
+    /// Keeps a copy of the keys that start with the prefix in memory, and returns a snapshot whenever its entries or
+    /// its state change. It continues across outages, compactions and restores, until the enumeration ends.
+    /// </summary>
+    /// <remarks>
+    /// A snapshot that is <see cref="MirrorState.Ready"/> has every write that was acknowledged before the enumeration
+    /// began. With a total order, each snapshot shows one revision of the store. Otherwise it may show part of a
+    /// transaction, and the first one is <see cref="MirrorState.Stale"/> if only one replica's copy can be read.
+    /// </remarks>
+    /// <exception cref="PaxiFailedException">
+    /// The caller lacks the permission to read the keys, the client has stopped, or its cluster was replaced.
+    /// </exception>
+    IAsyncEnumerable<MirrorSnapshot> MirrorAsync(string prefix, CancellationToken cancellationToken = default) =>
+        RangeMirror.OfPrefix(StoreClient.Of(this), prefix, cancellationToken);
+
+    /// <summary>
     /// Creates a lease and renews it until it is disposed of or lost. Where each key has its own log, as in WPaxos, a
     /// lease has one key, which this client must put.
     /// </summary>

@@ -100,6 +100,10 @@ public sealed partial class PaxiClient
         Store.Watches.BatchesAsync(range, options, cancellationToken);
 
     /// <inheritdoc/>
+    public IAsyncEnumerable<MirrorSnapshot> MirrorAsync(string prefix, CancellationToken cancellationToken = default) =>
+        RangeMirror.OfPrefix(Store, prefix, cancellationToken);
+
+    /// <inheritdoc/>
     public Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellationToken = default) =>
         Store.KeyLeases.GrantAsync(timeToLive, cancellationToken);
 

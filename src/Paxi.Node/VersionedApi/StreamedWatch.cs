@@ -15,11 +15,12 @@ internal sealed class StreamedWatch(
 {
     private const string NoPosition = "none";
 
-    private static readonly WatchOptions Options = new() { ProgressInterval = EventStream.MaxSilence };
-
     private readonly string _idPrefix = DeploymentIdentity.Show(clusterId) + '-';
 
     public WatchProgress Progress { get; } = new();
+
+    private WatchOptions Options =>
+        new() { ProgressInterval = EventStream.MaxSilence, NameBudget = names, Progress = Progress };
 
     /// <summary>Ends only with an exception.</summary>
     /// <param name="lastId">The ID of the last event of an earlier connection, or null.</param>
@@ -30,38 +31,19 @@ internal sealed class StreamedWatch(
             await ResumeAsync(revision, cancellation);
         }
 
-        var options = wantsState ? Options with { OnInitialState = SendStateAsync } : Options;
-        await using var batches = Begin(options with { OnPageListed = events.KeepAliveAsync }, cancellation);
-        await batches.MoveNextAsync();
-        if (wantsState && hasTotalOrder)
-        {
-            await ResetAsync();
-            using var reservation = new PageReservation(store.Watches.Bounds);
-            var scan = new Scan(range) { Revision = batches.Current.Revision };
-            while (scan is not null)
-            {
-                scan = await SendPageAsync(scan, reservation, cancellation);
-            }
-        }
-        else if (!wantsState && !string.IsNullOrEmpty(lastId))
-        {
-            await ResetAsync();
-        }
-
-        await FollowAsync(batches);
+        var options = Options with { OnPageListed = events.KeepAliveAsync };
+        var batches = wantsState
+            ? StateWatch.LoadAsync(store, range, options, SendStateAsync, cancellation)
+            : store.Watches.BatchesAsync(range, options, cancellation);
+        await FollowAsync(batches, sendsReset: !wantsState && !string.IsNullOrEmpty(lastId));
     }
 
     /// <summary>Returns only if the store does not have the changes that the reader needs next.</summary>
     private async Task ResumeAsync(long revision, CancellationToken cancellation)
     {
-        await using var batches = Begin(Options with { FromRevision = revision + 1 }, cancellation);
         try
         {
-            // A store that was restored may be at an earlier revision.
-            if (await batches.MoveNextAsync() && batches.Current.Revision >= revision)
-            {
-                await FollowAsync(batches);
-            }
+            await FollowAsync(StateWatch.ResumeAsync(store, range, Options, revision, cancellation), sendsReset: false);
         }
         catch (StoreRefusedException refused) when (refused.Fault == StoreFault.Compacted)
         {
@@ -69,8 +51,15 @@ internal sealed class StreamedWatch(
         }
     }
 
-    private async Task FollowAsync(IAsyncEnumerator<WatchBatch> batches)
+    private async Task FollowAsync(IAsyncEnumerable<WatchBatch> watch, bool sendsReset)
     {
+        await using var batches = watch.GetAsyncEnumerator();
+        await batches.MoveNextAsync();
+        if (sendsReset)
+        {
+            await ResetAsync();
+        }
+
         await events.SendAsync("ready", IdOf(batches.Current.Revision), batches.Current.IsStale);
         var wasStale = batches.Current.IsStale;
         while (await batches.MoveNextAsync())
@@ -102,30 +91,6 @@ internal sealed class StreamedWatch(
         }
     }
 
-    /// <returns>The scan of the keys that remain, or null.</returns>
-    private async Task<Scan?> SendPageAsync(Scan scan, PageReservation reservation, CancellationToken cancellation)
-    {
-        ScanResult page;
-        await store.Watches.Bounds.Reads.WaitAsync(cancellation);
-        try
-        {
-            page = await store.DoWithRetriesAsync<ScanResult>(scan with { Limit = reservation.Limit }, cancellation);
-        }
-        finally
-        {
-            store.Watches.Bounds.Reads.Release();
-        }
-
-        if (!reservation.TryHold(page.Entries.Select(static entry => (entry.Key, (StoreEntry?)entry))))
-        {
-            return scan;
-        }
-
-        await SendStateAsync(new WatchBatch(
-            [.. page.Entries.Select(static entry => new KeyChange(entry.Key, entry.ModRevision, entry, null))], 0));
-        return page.HasMore ? scan with { Range = scan.Range.After(page.Entries[^1].Key) } : null;
-    }
-
     private async Task SendStateAsync(WatchBatch state)
     {
         if (state.HasGap)
@@ -141,10 +106,6 @@ internal sealed class StreamedWatch(
     }
 
     private Task ResetAsync() => events.SendAsync("reset", NoPosition);
-
-    private IAsyncEnumerator<WatchBatch> Begin(WatchOptions options, CancellationToken cancellation) =>
-        store.Watches.BatchesAsync(range, options with { NameBudget = names, Progress = Progress }, cancellation)
-            .GetAsyncEnumerator(cancellation);
 
     private string IdOf(long revision) => hasTotalOrder ? _idPrefix + Answers.Number(revision) : NoPosition;
 
