@@ -85,6 +85,9 @@ internal sealed class CliContext
     /// <summary>The value of <see cref="AtOption.Variable"/>; null in the shell, which is already connected.</summary>
     public string? At { get; init; }
 
+    /// <summary>The credentials in environment variables; none in the shell, which is already connected.</summary>
+    public SettingsOverrides Credentials { get; init; } = SettingsOverrides.None;
+
     /// <summary>Whether a command without a file uses <see cref="LocalLookup"/>; false in the shell.</summary>
     public bool FindsLocalCluster { get; init; }
 
@@ -135,6 +138,7 @@ internal sealed class CliContext
             OpenCluster = static config => ClusterAccess.Load(config, SettingsOverrides.None),
             FindsLocalCluster = true,
             At = Environment.GetEnvironmentVariable(AtOption.Variable),
+            Credentials = CredentialOptions.FromVariables(Environment.GetEnvironmentVariable),
             OutIsFile = StandardStreams.IsFile(1),
             OpenPipe = OperatingSystem.IsWindows() || StandardStreams.IsFile(1) ? null : StandardStreams.OpenPipe,
             ErrorIsFile = StandardStreams.IsFile(2),

@@ -61,7 +61,8 @@ internal sealed class Subcommand : Command
             try
             {
                 await using var cluster = await OpenAsync(
-                    context, parsed, parsed.GetValue(at), parsed.GetValue(config), credentials.Read(parsed, SettingsOverrides.None), cancellation);
+                    context, parsed, parsed.GetValue(at), parsed.GetValue(config),
+                    credentials.Read(parsed, context.Credentials), cancellation);
                 return await action(parsed, cluster, cancellation);
             }
             catch (NoAnswerException silence)

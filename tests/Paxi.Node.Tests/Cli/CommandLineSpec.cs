@@ -35,6 +35,9 @@ public abstract class CommandLineSpec : IDisposable
 
     protected bool Terminal { get; set; }
 
+    /// <summary>The environment variables with the command's credentials.</summary>
+    private protected Dictionary<string, string> Variables { get; } = [];
+
     /// <summary>Ctrl-C.</summary>
     protected CancellationTokenSource Interrupt { get; } = new();
 
@@ -47,7 +50,11 @@ public abstract class CommandLineSpec : IDisposable
     {
         using var output = new MemoryStream();
         using var error = new StringWriter { NewLine = "\n" };
-        var context = new CliContext(output, error, new MemoryStream(Input), Terminal, () => Width) { OpenCluster = Open };
+        var context = new CliContext(output, error, new MemoryStream(Input), Terminal, () => Width)
+        {
+            OpenCluster = Open,
+            Credentials = CredentialOptions.FromVariables(name => Variables.GetValueOrDefault(name)),
+        };
         var status = await PaxiCommandLine.RunAsync(arguments, context, Interrupt.Token);
         return new Ran(status, output.ToArray(), error.ToString());
     }

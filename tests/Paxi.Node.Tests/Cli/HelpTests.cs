@@ -42,6 +42,18 @@ public sealed class HelpTests : CommandLineSpec
         Assert.True(lines.Length - 1 <= 52, $"{lines.Length - 1} lines");
     }
 
+    [Theory]
+    [InlineData("PAXI_TOKEN_FILE")]
+    [InlineData("PAXI_AUTHORITY")]
+    [InlineData("PAXI_CERTIFICATE")]
+    [InlineData("PAXI_KEY")]
+    public async Task TheVariablesOfCredentialsAreListedExceptForAServer(string variable)
+    {
+        Assert.Contains(variable, (await RunAsync("get", "--help")).Out, StringComparison.Ordinal);
+        Assert.Contains(variable, (await RunAsync("bootstrap", "--help")).Out, StringComparison.Ordinal);
+        Assert.DoesNotContain(variable, (await RunAsync("server", "--help")).Out, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task NothingAtAllIsHelp() => Assert.Equal((await RunAsync("--help")).Out, (await RunAsync([])).Out);
 

@@ -46,7 +46,7 @@ internal static class BootstrapSubcommand
             {
                 var outcome = await RunAsync(
                     context, parsed.GetValue(at), parsed.GetValue(config),
-                    credentials.Read(parsed, SettingsOverrides.None),
+                    credentials.Read(parsed, context.Credentials),
                     new BootstrapRequest { ConfirmsSingleVoter = parsed.GetValue(singleVoter) },
                     parsed.GetValue(timeout) ?? BootstrapCall.DefaultTimeout, cancellation);
                 return Report(context, outcome, parsed.GetValue(json));

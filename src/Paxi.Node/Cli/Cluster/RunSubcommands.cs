@@ -107,7 +107,7 @@ internal static class RunSubcommands
             Notes = JoinOptions.Notes,
         };
         subcommand.Add(id);
-        var credentials = new CredentialOptions();
+        var credentials = new CredentialOptions(isForServer: true);
         shared.AddTo(subcommand, [.. join.All, .. credentials.All]);
         subcommand.SetAction((parsed, cancellation) =>
         {
