@@ -88,7 +88,13 @@ public static class PaxiHostingExtensions
 
     private static AkkaConfigurationBuilder WithSettings(this AkkaConfigurationBuilder builder, PaxiClientOptions options)
     {
-        if (options.RequiresPaxiTransport)
+        var own = options.ToHocon();
+        var tls = own.HasPath("paxi") ? Security.TlsFiles.Of(own.GetConfig("paxi")) : null;
+
+        // Such a client runs in a separate actor system. If the application has Akka.Remote, Paxi's transport reports
+        // that TLS needs a certificate there.
+        var isClientWithoutCertificate = tls is { HasCertificate: false } && options is not PaxiOptions;
+        if (options.RequiresPaxiTransport || isClientWithoutCertificate)
         {
             builder.AddHocon(TransportCheck.Ours, HoconAddMode.Prepend);
         }
@@ -101,11 +107,14 @@ public static class PaxiHostingExtensions
             builder.AddHocon(SocketTransportSelector.DotNettyHocon, HoconAddMode.Append);
         }
 
-        var own = options.ToHocon();
-        if (own.HasPath("paxi") && Security.TlsFiles.Of(own.GetConfig("paxi")) is { } tls)
+        if (tls is not null)
         {
-            // Only Akka's own transport needs this. Paxi's transport reads the TLS settings itself.
-            builder.AddSetup(tls.ForAkkasTransport()).AddHocon($"{TransportCheck.Section}.enable-ssl = on", HoconAddMode.Prepend);
+            // Only Akka's own transport needs these. Paxi's transport reads the TLS settings itself.
+            builder.AddHocon($"{TransportCheck.Section}.enable-ssl = on", HoconAddMode.Prepend);
+            if (!isClientWithoutCertificate)
+            {
+                builder.AddSetup(tls.ForAkkasTransport());
+            }
         }
 
         if (options.TokenWarning(Environment.GetEnvironmentVariable(Security.AccessRules.TokenVariable)) is { } warning)

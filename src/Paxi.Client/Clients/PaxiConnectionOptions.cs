@@ -196,8 +196,8 @@ public sealed class PaxiConnectionOptions
             all.Replicas[Member.Placeholder(index).ToString()] =
                 contact.Scheme.Length == 0 || contact.Remote.Protocol == scheme
                     ? contact.ToString()
-                    : throw Invalid($"{contact}: use {ReplicaAddresses.Secure} if authority, certificate and key are "
-                        + $"set, and otherwise {ReplicaAddresses.Plain}");
+                    : throw Invalid($"{contact}: use {ReplicaAddresses.Secure} if authority is set, "
+                        + $"and otherwise {ReplicaAddresses.Plain}");
         }
 
         return all;

@@ -4,8 +4,8 @@ using Paxi.Actors.Security;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// The options that correspond to the section <c>paxi.tls</c>. Akka.Remote requires both the certificate and the
-/// authority.
+/// The options that correspond to the section <c>paxi.tls</c>. The authority is required. So is the certificate, except
+/// in a client that has a token and does not use the application's own Akka.Remote.
 /// </summary>
 public sealed class PaxiTlsOptions
 {

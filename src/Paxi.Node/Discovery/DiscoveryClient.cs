@@ -325,8 +325,8 @@ internal sealed class DiscoveryClient(
         {
             var reason = fault is IOException || fault.InnerException is IOException
                 ? "connection closed" + (own.Tls is null ? "; if it uses TLS, add --authority"
-                    : !own.Tls.HasCertificate ? "; the Akka.Remote port needs --certificate and --key, "
-                        + "or does not use TLS"
+                    : !own.Tls.HasCertificate ? "; it may not use TLS, or may need --certificate and --key, as a "
+                        + "replica without users, on DotNetty or of an older release does"
                     : "; it may have rejected this certificate, or may not use TLS")
                 : ReplicaApi.Reason(fault);
             return new Answer(null, $"no replica answers there ({reason})");

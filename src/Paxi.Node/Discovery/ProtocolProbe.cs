@@ -61,7 +61,7 @@ internal static class ProtocolProbe
         {
             // A TLS alert.
             throw new System.Security.Authentication.AuthenticationException(
-                "it uses TLS; add --authority, --certificate and --key");
+                "it uses TLS; add --authority, and a token or a certificate");
         }
 
         var length = BinaryPrimitives.ReadInt32LittleEndian(head);

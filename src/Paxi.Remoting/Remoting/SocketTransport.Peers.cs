@@ -25,6 +25,10 @@ public sealed partial class SocketTransport
 
     private const int MaxAnonymousPerAddress = 256;
 
+    private const string NeedsCertificate = "closed the connection immediately, and probably needs a client "
+        + "certificate (paxi.tls.certificate): a replica accepts a token alone only if it has users, and is neither "
+        + "on DotNetty nor of an older release";
+
     private readonly TrustPolicy _trust;
     private readonly RemoteAccess _access;
     private readonly ClusterIds _clusters;
@@ -38,6 +42,8 @@ public sealed partial class SocketTransport
     private long _aliases;
 
     internal InboundAuthenticator InboundAuthenticator { get; }
+
+    private bool HasOnlyToken => _trust.Tls is { HasCertificate: false };
 
     /// <summary>
     /// Why the system's last outbound connection was rejected by either side, for example because of a certificate,
@@ -106,7 +112,7 @@ public sealed partial class SocketTransport
         var peer = admitted.From.Address.ToString();
         var remote = new Address(SchemeIdentifier, System.Name, SocketSettings.Bracketed(peer), admitted.From.Port);
         ConnectionLimit.Slot? place = null;
-        var isFiltered = _trust.IsCaller(admitted.Caller, admitted.Handshake);
+        var isFiltered = admitted.HasOnlyToken || _trust.IsCaller(admitted.Caller, admitted.Handshake);
         var hasAlias = isFiltered || (_trust.OnlyRepliesTo(admitted.Handshake.Origin)
             && !_trustedClients.NeedsOwnAddress(admitted.Handshake));
         var user = _trust.Rules.IsOn ? admitted.Caller.Name : null;
@@ -283,6 +289,13 @@ public sealed partial class SocketTransport
                 throw new AuthenticationException(validationError);
             }
 
+            // The TLS handshake has verified the peer's certificate and name by now.
+            token = probe is null ? token : probe.ChooseToken(token);
+            if (HasOnlyToken && token is not null)
+            {
+                await tls!.WriteAsync(TokenPreamble.Of(token), deadline).ConfigureAwait(false);
+            }
+
             var connection = Keep(
                 new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Closed, System, _log)
                 {
@@ -312,11 +325,13 @@ public sealed partial class SocketTransport
             return !caller.May(Permissions.Replicate)
                 ? new ClientConnection(
                     connection, new ClientFilter(System, _access, caller, peer, tls?.RemoteCertificate), remote, remote)
+                : HasOnlyToken ? new TokenOnlyConnection(connection, System)
                 : token is null ? connection
                 : new TokenConnection(connection, token);
         }
         catch (Exception fault) when (fault is AuthenticationException or IOException or OperationCanceledException)
         {
+            var hasFailedAtToken = HasOnlyToken && fault is IOException && tls!.IsAuthenticated;
             socket.Dispose();
             if (tls is not null)
             {
@@ -328,8 +343,8 @@ public sealed partial class SocketTransport
                 _access.Refused.Report(peer, validationError);
             }
 
-            var reason = validationError is not null
-                ? $"{peer} is refused: {validationError}"
+            var reason = validationError is not null ? $"{peer} is refused: {validationError}"
+                : hasFailedAtToken ? $"{peer} {NeedsCertificate}"
                 : $"{peer} did not complete the TLS handshake (it may not use TLS, or the port may be wrong): "
                     + $"{fault.GetBaseException().Message}";
             _access.Rejection = probe is null ? new(peer, Refused.Line(reason)) : _access.Rejection;
@@ -398,6 +413,7 @@ public sealed partial class SocketTransport
         if (first is null)
         {
             return _trust.Tls is null ? null
+                : HasOnlyToken ? $"{peer} {NeedsCertificate}"
                 : $"{peer} closed the connection immediately; it may have rejected paxi.tls.certificate. "
                     + "See its log for the reason";
         }

@@ -54,16 +54,24 @@ public sealed partial class TlsFiles
         }
     }
 
-    /// <exception cref="ConfigurationException">TLS is on, and one of the two files is not named.</exception>
-    internal static void RequireBothSides(TlsFiles? tls, string source)
+    /// <summary>Checks that each side of an Akka.Remote connection can authenticate the other.</summary>
+    /// <param name="isClientWithToken">
+    /// Whether the actor system only dials replicas, on Paxi's transport and with a token. It needs no certificate.
+    /// </param>
+    /// <exception cref="ConfigurationException">TLS is on, and a file that is needed is not named.</exception>
+    internal static void RequireBothSides(TlsFiles? tls, string source, bool isClientWithToken = false)
     {
-        if (tls is { HasCertificate: false } or { HasAuthority: false })
+        if (tls is { HasAuthority: false })
         {
-            throw new ConfigurationException(
-                $"paxi.tls.{(tls.HasCertificate ? "authority" : "certificate")} is not set: "
-                    + "Akka.Remote uses mutual TLS, so each side needs a certificate, "
-                    + "and a CA to verify the other side; on the command line, "
-                    + $"pass {(tls.HasCertificate ? "--authority" : "--certificate and --key")} ({source})");
+            throw new ConfigurationException("paxi.tls.authority is not set: Akka.Remote needs a CA to verify the "
+                + $"other side; on the command line, pass --authority ({source})");
+        }
+
+        if (tls is { HasCertificate: false } && !isClientWithToken)
+        {
+            throw new ConfigurationException("paxi.tls.certificate is not set: a client needs a token or a "
+                + "certificate, and a replica, DotNetty and an application's own Akka.Remote need a certificate; "
+                + $"on the command line, pass --token-file, or --certificate and --key ({source})");
         }
     }
 

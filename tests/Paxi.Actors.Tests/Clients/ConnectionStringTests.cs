@@ -77,7 +77,7 @@ public sealed class ConnectionStringTests
     [InlineData("a:1,server.timeout=5s", "unknown option")]
     [InlineData("a:1,zone=1,ZONE=2", "twice")]
     [InlineData("a:1,authority=", "no value")]
-    [InlineData("akka.ssl.tcp://paxi@a:1", "if authority, certificate and key are set")]
+    [InlineData("akka.ssl.tcp://paxi@a:1", "if authority is set")]
     public void An_error_says_what_is_wrong_and_shows_no_secret(string text, string expected)
     {
         var options = new PaxiConnectionOptions { ConnectionString = text };

@@ -197,6 +197,7 @@ public sealed class SecondProcessCheckTests : Akka.TestKit.Xunit2.TestKit
         var handshake = new AkkaHandshake(_address, uid, "");
         var frame = new PeerInfo(Cluster, 0, IsClient: false).AppendTo(handshake.ToFrame());
         var caller = AccessRules.Off.Identify(null, null)!;
-        return new(IPEndPoint.Parse("127.0.0.2:1"), Tls: null, frame, handshake, caller, Slot: null, "127.0.0.2");
+        return new(IPEndPoint.Parse("127.0.0.2:1"), Tls: null, frame, handshake, caller, Slot: null, "127.0.0.2",
+            HasOnlyToken: false);
     }
 }

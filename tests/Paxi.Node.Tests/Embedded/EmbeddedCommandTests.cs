@@ -236,13 +236,56 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
         await ExpectAsync(0, "paxi quota", $"quota 64m --at {shop.At} {OptionsFor(authority.Issue("operator"))}");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Without_users_a_token_does_not_replace_the_certificate(bool usesDotNetty)
+    {
+        using var authority = new TestAuthority();
+        await using var shop = new Application(1) { UsesDotNetty = usesDotNetty, Tls = authority.Issue("node") };
+        await shop.StartAsync();
+
+        await ExpectAsync(
+            1, "may need --certificate and --key",
+            $"get k --at {shop.At} --authority {authority.Root} --token-file {Write("token", "any")}");
+    }
+
     [Fact]
-    public async Task Users_need_their_permissions()
+    public async Task Variables_give_the_credentials_and_options_override_them()
+    {
+        using TestAuthority authority = new(), other = new();
+        await using var shop = new Application(1) { Settings = Users, Tls = authority.Issue("node") };
+        await shop.StartAsync();
+        var (quota, alien) = ($"quota 64m --at {shop.At}", other.Issue("alien"));
+        Variables["PAXI_AUTHORITY"] = authority.Root;
+        await ExpectAsync(2, "pass --token-file, or --certificate and --key", quota);
+
+        Variables["PAXI_TOKEN_FILE"] = Write("operator", "operator");
+        await ExpectAsync(0, "paxi quota", quota);
+        await ExpectAsync(1, "watcher lacks the permission", $"{quota} --token-file {Write("watcher", "watcher")}");
+        await ExpectAsync(2, "was not issued by a CA", $"{quota} --authority {other.Root}");
+
+        Variables["PAXI_CERTIFICATE"] = alien.Certificate!;
+        Variables["PAXI_KEY"] = alien.Key!;
+        await ExpectAsync(1, "it may have rejected this certificate", quota);
+
+        // The key of the variable does not belong to the certificate of the option.
+        var own = authority.Issue("anyone");
+        var both = Write("both.pem", $"{await File.ReadAllTextAsync(own.Certificate!)}\n"
+            + await File.ReadAllTextAsync(own.Key!));
+        await ExpectAsync(0, "paxi quota", $"{quota} --certificate {both}");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Users_need_their_permissions(bool hasCertificate)
     {
         using var authority = new TestAuthority();
         await using var shop = new Application(1) { Settings = Users, Tls = authority.Issue("node") };
         await shop.StartAsync();
-        var (tls, file) = (OptionsFor(authority.Issue("anyone")), $"--config {Write("shop.hocon", shop.Hocon)}");
+        var tls = hasCertificate ? OptionsFor(authority.Issue("anyone")) : $"--authority {authority.Root}";
+        var file = $"--config {Write("shop.hocon", shop.Hocon)}";
 
         await ExpectAsync(1, "the token matches no user", $"members {file} {As("nobody")}");
         await ExpectAsync(1, "writer lacks the permission monitor", $"status {file} {As("writer")}");

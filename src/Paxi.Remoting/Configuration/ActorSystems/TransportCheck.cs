@@ -30,7 +30,8 @@ internal static class TransportCheck
     public static void Check(PaxiSettings settings, bool isReplica)
     {
         RequireScheme(settings, settings.Tls is not null || ReplicaAddresses.HasAkkasTls(settings.Akka));
-        TlsFiles.RequireBothSides(settings.Tls, settings.Source);
+        var isClientWithToken = !isReplica && settings.Access.OwnToken is not null && !IsOnAkkas(settings);
+        TlsFiles.RequireBothSides(settings.Tls, settings.Source, isClientWithToken);
         if (IsOnAkkas(settings))
         {
             RequireNoRules(settings, isReplica);
@@ -117,7 +118,8 @@ internal static class TransportCheck
         {
             throw new ConfigurationException($"paxi.address.\"{odd.Id}\" = {odd.Remote}: " + (hasTls
                 ? $"TLS is on, so the address must begin with {scheme}://"
-                : "this is a TLS address, but TLS is off; set paxi.tls.certificate, key and authority")
+                : "this is a TLS address, but TLS is off; set paxi.tls.authority, and in a replica also "
+                    + "certificate and key")
                     + $" ({settings.Source})");
         }
     }

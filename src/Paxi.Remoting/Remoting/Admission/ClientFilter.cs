@@ -33,11 +33,11 @@ namespace Paxi.Actors.Remoting;
 /// <param name="access">That system's access state.</param>
 /// <param name="caller">The authenticated caller, or null for an unknown token.</param>
 /// <param name="peer">Its host, for the log.</param>
-/// <param name="shown">Its certificate; null without TLS.</param>
+/// <param name="shown">Its certificate; null for none.</param>
 internal sealed partial class ClientFilter(
     ActorSystem system, RemoteAccess access, Caller? caller, string peer, X509Certificate? shown)
 {
-    private const string UnknownToken = "the token matches no user in paxi.access.users";
+    public const string UnknownToken = "the token matches no user in paxi.access.users";
 
     // The IDs of Akka's built-in serializers.
     private const int ByteArrays = 4;
@@ -50,11 +50,23 @@ internal sealed partial class ClientFilter(
     private readonly string? _certificateSubject = shown?.Subject;
     private readonly CommandFilter _commands = new(access, caller);
 
+    /// <summary>Null in a replica. In a client, the reason for which a replica has denied its token.</summary>
+    private string? ReceivedDenial { get; init; }
+
+    private string TokenRefusal => ReceivedDenial ?? UnknownToken;
+
     private bool HasAnyPermission => caller is { PermissionsOnAnyKey: not Permissions.None };
 
     private bool IsLimitedByMachine => ReferenceEquals(caller, OpenAccess.RemoteCaller);
 
     private Permissions Permissions => caller?.Permissions ?? Permissions.None;
+
+    /// <summary>The filter with which a client answers its own messages after a replica has denied its token.</summary>
+    public static ClientFilter Denying(ActorSystem system, string reason) =>
+        new(system, RemoteAccess.Of(system), caller: null, peer: "", shown: null)
+        {
+            ReceivedDenial = Refused.Line(reason),
+        };
 
     /// <returns>
     /// The part to pass to Akka, with its recipient's path, and the answer to the sender for the rest.
@@ -99,7 +111,7 @@ internal sealed partial class ClientFilter(
     }
 
     /// <summary>The error message that names which of these permissions the caller lacks.</summary>
-    public string Refusal(Permissions needed) => caller?.Refusal(needed, _certificateSubject) ?? UnknownToken;
+    public string Refusal(Permissions needed) => caller?.Refusal(needed, _certificateSubject) ?? TokenRefusal;
 
     /// <param name="what">The message of the exception that <see cref="Check"/> threw.</param>
     public void ReportStray(string what) => access.Refused.Report(
@@ -263,7 +275,7 @@ internal sealed partial class ClientFilter(
     private AkkaPayload Deny(ulong session, List<(long Sequence, Denial Denial)> denied)
     {
         var reasons = denied.ConvertAll(
-            one => (one.Sequence, Text: caller?.Explain(one.Denial, _certificateSubject) ?? UnknownToken));
+            one => (one.Sequence, Text: caller?.Explain(one.Denial, _certificateSubject) ?? TokenRefusal));
         Report(reasons[0].Text);
         return Encode(Denials.Of(session, reasons.ConvertAll(one => one with { Text = WithReplica(one.Text) })));
     }
@@ -289,7 +301,13 @@ internal sealed partial class ClientFilter(
         return isAllowed;
     }
 
-    private void Report(string refusal) => access.Refused.Report(peer, refusal, caller is null ? "token" : "rights");
+    private void Report(string refusal)
+    {
+        if (ReceivedDenial is null)
+        {
+            access.Refused.Report(peer, refusal, caller is null ? "token" : "rights");
+        }
+    }
 
     /// <summary>Returns null for a message that the serializer rejects. The serializer has logged it.</summary>
     private object? Decode(AkkaPayload payload)

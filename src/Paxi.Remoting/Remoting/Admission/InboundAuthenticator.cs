@@ -16,8 +16,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// Authenticates inbound connections: first TLS, then Akka's handshake with the token. Akka never sees a peer that
-/// fails. The number of unauthenticated connections, and the bytes and time of each, are bounded.
+/// Authenticates inbound connections: first TLS, then Akka's handshake with the token. A TLS peer without a certificate
+/// must send a user's token in a <see cref="TokenPreamble"/> before any of its frames is read. Akka never sees a peer
+/// that fails. The number of unauthenticated connections, and the bytes and time of each, are bounded.
 /// </summary>
 /// <param name="system">The listening actor system.</param>
 /// <param name="trust">Its TLS and access rules.</param>
@@ -32,6 +33,8 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
 
     /// <summary>Room for a handshake with the longest token.</summary>
     public const int MaxFrameBytes = 4 << 10;
+
+    private const string NoCredentials = "with TLS, this port needs a user's token or a client certificate";
 
     /// <summary>The first byte that a TLS client sends.</summary>
     private const byte TlsHandshake = 0x16;
@@ -88,17 +91,44 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
                 return null;
             }
 
+            if (trust.Tls is { HasCertificate: false })
+            {
+                _access.Refused.Report(peer, "a client without a certificate accepts no connections");
+                return null;
+            }
+
             if (tls is not null)
             {
                 await tls.AuthenticateAsServerAsync(
-                    trust.Tls!.ServerOptions(true, reason => validationError = reason), end.Token)
+                    trust.Tls!.ServerOptions(!trust.AcceptsTokenAlone, reason => validationError = reason), end.Token)
                     .ConfigureAwait(false);
             }
 
             var stream = tls ?? (Stream)raw;
+            var certificate = tls?.RemoteCertificate as X509Certificate2;
+            var hasOnlyToken = tls is not null && certificate is null;
+            var token = hasOnlyToken ? await TokenPreamble.ReadAsync(stream, end.Token).ConfigureAwait(false) : null;
+            if (hasOnlyToken && !trust.AcceptsAlone(token))
+            {
+                // A client asks for the replica's address without its token, so only a wrong token is reported now.
+                isKnown = token is not null;
+                if (isKnown)
+                {
+                    _access.Refused.Report(peer, ClientFilter.UnknownToken, "token");
+                }
+
+                await WriteFrameAsync(
+                    stream, AnswerOf(own, isKnown ? ClientFilter.UnknownToken : NoCredentials), end.Token)
+                    .ConfigureAwait(false);
+                await DiscardAsync(raw, end.Token).ConfigureAwait(false);
+                return null;
+            }
+
             var frame = await ReadFrameAsync(stream, end.Token).ConfigureAwait(false);
             var handshake = AkkaHandshake.Find(frame) ?? throw new WireFormatException("no handshake");
-            var certificate = tls?.RemoteCertificate as X509Certificate2;
+
+            // The token that has admitted the peer also identifies it, whatever its handshake says.
+            handshake = handshake with { Cookie = token ?? handshake.Cookie };
             if (!trust.Takes(handshake.Origin, certificate))
             {
                 _access.Refused.Report(peer, $"it could not be verified as {ClientConnection.UriOf(handshake.Origin)}, "
@@ -112,8 +142,8 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
                 isKnown = true;
                 var filter = new ClientFilter(system, _access, caller, peer, certificate);
                 var needed = IsFromReplica(frame, own) ? Permissions.Replicate : Permissions.Read;
-                var denial = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), filter.Refusal(needed));
-                await WriteFrameAsync(stream, MarkIfForeign(denial.ToFrame(), frame), end.Token).ConfigureAwait(false);
+                var denial = MarkIfForeign(AnswerOf(own, filter.Refusal(needed)), frame);
+                await WriteFrameAsync(stream, denial, end.Token).ConfigureAwait(false);
                 await RejectAsync(stream, filter, handshake.Origin, end.Token).ConfigureAwait(false);
                 return null;
             }
@@ -121,14 +151,14 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
             if (PeerInfo.Find(frame) is { } info && (info.IsProbe || info.Dialled != PeerInfo.NameOf(own)))
             {
                 // Akka would give up its working connection with that peer for this one, which the peer closes.
-                var answer = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), "").ToFrame();
-                await WriteFrameAsync(stream, _clusters.OwnInfo.AppendTo(answer), end.Token).ConfigureAwait(false);
+                var answer = _clusters.OwnInfo.AppendTo(AnswerOf(own, refusal: ""));
+                await WriteFrameAsync(stream, answer, end.Token).ConfigureAwait(false);
                 return null;
             }
 
             var host = CallerHost.Of(from.Address, ((IPEndPoint)socket.LocalEndPoint!).Address, handshake.Origin.Host);
-            var isReplica = caller.May(Permissions.Replicate) && trust.MayHostReplica(handshake.Origin)
-                && PeerInfo.Find(frame) is not { IsClient: true };
+            var isReplica = !hasOnlyToken && caller.May(Permissions.Replicate)
+                && trust.MayHostReplica(handshake.Origin) && PeerInfo.Find(frame) is not { IsClient: true };
             var slot = isReplica ? null : Clients.TryTake();
             if (!isReplica && slot is null)
             {
@@ -138,7 +168,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
 
             raw.Admit();
             return admitted = new AdmittedPeer(
-                from, tls, UnsafeByteOperations.UnsafeWrap(frame), handshake, caller, slot, host);
+                from, tls, UnsafeByteOperations.UnsafeWrap(frame), handshake, caller, slot, host, hasOnlyToken);
         }
         catch (WireFormatException)
         {
@@ -221,6 +251,23 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
         return false;
     }
 
+    /// <param name="refusal">Empty for none.</param>
+    private ByteString AnswerOf(Address own, string refusal) =>
+        new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), refusal).ToFrame();
+
+    /// <summary>
+    /// Waits until the peer closes the connection, because closing it here could lose the denial. Its bytes are not
+    /// even decrypted. The loop ends with an exception when the peer exceeds its time or byte limit.
+    /// </summary>
+    private static async Task DiscardAsync(UnauthenticatedStream raw, CancellationToken end)
+    {
+        var buffer = new byte[MaxFrameBytes];
+        while (await raw.ReadAsync(buffer, end).ConfigureAwait(false) > 0)
+        {
+            // The stream counts the bytes.
+        }
+    }
+
     /// <summary>An open replica stops when its probe is denied, unless the denial is from another cluster.</summary>
     private ByteString MarkIfForeign(ByteString denial, byte[] asked) =>
         PeerInfo.Find(asked) is { IsProbe: true, Cluster: not 0 and var theirs }
@@ -263,6 +310,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
 /// <param name="Caller">Its identity, with at least one permission.</param>
 /// <param name="Slot">Its share of the <see cref="ConnectionBudget"/>; null for a replica.</param>
 /// <param name="Host">See <see cref="CallerHost"/>.</param>
+/// <param name="HasOnlyToken">Whether it uses TLS without a certificate. Such a peer is always a client.</param>
 internal sealed record AdmittedPeer(
     IPEndPoint From, SslStream? Tls, ByteString Frame, AkkaHandshake Handshake, Caller Caller, IDisposable? Slot,
-    string Host);
+    string Host, bool HasOnlyToken);

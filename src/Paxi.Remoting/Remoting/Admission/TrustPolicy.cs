@@ -58,7 +58,9 @@ internal sealed class TrustPolicy
             : Rules.OwnTokenFile;
         Access.OwnCertificate = () => Tls?.Current().Own?.TargetCertificate;
         AnswersWhereAsked = config.GetBoolean("akka.remote.use-passive-connections", true);
-        TlsFiles.RequireBothSides(Tls, source);
+
+        // The key is missing in an application's own actor system, which must be able to accept connections.
+        TlsFiles.RequireBothSides(Tls, source, isClientWithToken: transport.GetString(TokenKey) is { Length: > 0 });
         if (Rules.IsOn && !AnswersWhereAsked)
         {
             throw new Configuration.ConfigurationException(
@@ -84,9 +86,19 @@ internal sealed class TrustPolicy
 
     public string? Token => _lastReadToken ?? Access.FixedToken ?? Rules.OwnToken;
 
+    /// <summary>
+    /// Whether an inbound TLS peer may present a token in place of a certificate. Without users, the certificate is the
+    /// only protection. A client may have the replicas' users in its file, but does not serve them.
+    /// </summary>
+    public bool AcceptsTokenAlone => Rules.IsOn && !IsClient;
+
     private bool AnswersWhereAsked { get; }
 
     private bool IsClient => _ownName == ActorNames.ClientSystem;
+
+    /// <summary>Whether this token admits a TLS peer without a certificate. Such a peer is never anonymous.</summary>
+    public bool AcceptsAlone(string? token) =>
+        AcceptsTokenAlone && !string.IsNullOrEmpty(token) && Rules.Identify(token, null) is not null;
 
     /// <summary>
     /// Whether an inbound peer is restricted to client messages. If credentials are in use, Paxi's own client always

@@ -24,10 +24,13 @@ internal sealed class HandshakeProbe(Address origin, Func<string?, string?> choo
         new PeerInfo(cluster, 0, IsClient: true) { IsProbe = true }
             .AppendTo(new AkkaHandshake(origin, 1, token).ToFrame());
 
+    /// <summary>The token to send; null for none.</summary>
+    /// <param name="own">This process's token; null for none.</param>
+    public string? ChooseToken(string? own) => chooseToken(own);
+
     /// <param name="connection">A new connection to the replica.</param>
-    /// <param name="token">This process's token; null for none.</param>
-    public void Use(SocketConnection connection, string? token) =>
-        (_connection, _token) = (connection, chooseToken(token));
+    /// <param name="token">The result of <see cref="ChooseToken"/>.</param>
+    public void Use(SocketConnection connection, string? token) => (_connection, _token) = (connection, token);
 
     public void Notify(IHandleEvent ev) => _answer.TrySetResult((ev as InboundPayload)?.Payload);
 
