@@ -16,6 +16,42 @@ public sealed class PerObjectTests
     private static readonly byte[] Value = [1];
 
     [Fact]
+    public async Task AReplicaOfTheLastReleaseRefusesAWatchWithPreviousValues()
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
+
+        // That release answers a read of changes as if it did not ask for them.
+        var store = new StoreClient(
+            (command, cancellation) => replica.Client.SendAsync(
+                command is ReadChanges read ? read with { WantsPrevious = false } : command, cancellation),
+            TimeProvider.System);
+        var watch = store.Watches.BatchesAsync(KeyRange.All, new() { WantsPrevious = true }, CancellationToken.None);
+
+        var refusal = await Assert.ThrowsAsync<StoreRefusedException>(() => watch.FirstAsync().AsTask());
+        Assert.Contains("replica 1.1 runs an earlier release", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    [InlineData("wpaxos")]
+    public async Task AnObserverLearnsThatADeadLeaderIsGone(string algorithm)
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find(algorithm));
+        await using var leadership =
+            await replica.Client.ElectAsync("job", "ann", new() { TimeToLive = TimeSpan.FromSeconds(3) });
+        await using var states = replica.Client.ObserveElectionAsync("job").GetAsyncEnumerator();
+        await states.MoveNextAsync();
+        Assert.Equal("ann", states.Current?.Text);
+
+        // Nothing renews the lock from now on.
+        ((IClientLock)leadership).Detach();
+
+        Assert.True(await states.MoveNextAsync().AsTask().WaitAsync(Eventually.WaitTimeout));
+        Assert.Null(states.Current);
+    }
+
+    [Fact]
     public async Task ALeaseHasOneKeyAndDeletesItWhenItIsDisposedOf()
     {
         await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));

@@ -34,7 +34,7 @@ internal static class ClientLocks
             () => new LockKeys(store, name).LeaderAsync(cancellation),
             keys => keys.LeaderAsync(name, cancellation));
 
-    public static async IAsyncEnumerable<StoreEntry> ObserveAsync(
+    public static async IAsyncEnumerable<StoreEntry?> ObserveAsync(
         StoreClient store, string name, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var leaders = await ChooseAsync(
@@ -51,8 +51,8 @@ internal static class ClientLocks
         }
     }
 
-    /// <summary>Waits for the first leader. Both sequences end only by an exception.</summary>
-    private static async Task<IAsyncEnumerator<StoreEntry>> StartAsync(IAsyncEnumerable<StoreEntry> sequence)
+    /// <summary>Waits for the first state. Both sequences end only by an exception.</summary>
+    private static async Task<IAsyncEnumerator<StoreEntry?>> StartAsync(IAsyncEnumerable<StoreEntry?> sequence)
     {
         var leaders = sequence.GetAsyncEnumerator();
         await leaders.MoveNextAsync().ConfigureAwait(false);

@@ -220,8 +220,16 @@ public partial interface IPaxiClient
 
     /// <summary>
     /// Reports the current leader, and then each new leader or value. A leader that came and went between two reads may
-    /// be skipped.
+    /// be skipped. To learn that nobody leads, use <see cref="ObserveElectionAsync"/>.
     /// </summary>
     IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellationToken = default) =>
+        ObserveElectionAsync(name, cancellationToken).OfType<StoreEntry>();
+
+    /// <summary>
+    /// Reports the current leader, and then each new leader or value, with null whenever nobody leads. A state that
+    /// came and went between two reads may be skipped.
+    /// </summary>
+    /// <remarks>A leader that has died is reported as gone when its time to live has passed.</remarks>
+    IAsyncEnumerable<StoreEntry?> ObserveElectionAsync(string name, CancellationToken cancellationToken = default) =>
         ClientLocks.ObserveAsync(StoreClient.Of(this), name, cancellationToken);
 }

@@ -129,6 +129,11 @@ public sealed partial class PaxiClient
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(
         string name, CancellationToken cancellationToken = default) =>
+        ObserveElectionAsync(name, cancellationToken).OfType<StoreEntry>();
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<StoreEntry?> ObserveElectionAsync(
+        string name, CancellationToken cancellationToken = default) =>
         ClientLocks.ObserveAsync(Store, name, cancellationToken);
 
     /// <summary>If the client actor keeps running, the next call creates a new store client.</summary>

@@ -68,6 +68,13 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
         }
     }
 
+    /// <summary>Only the deleted value shows whether a lock was released, so that its key does not count.</summary>
+    private static DeleteRange DeleteOf(KeyRange key) =>
+        new(key) { WantsPrevious = LockWrites.IsStateKey(key.Start.Span) };
+
+    private static long CountOf(DeleteResult result) =>
+        result.Deleted - result.Previous.Count(static entry => !LockEntries.IsShown(entry));
+
     private async Task DeletePagesAsync(CancellationToken cancellationToken)
     {
         // A sweep cannot check a guard.
@@ -123,7 +130,7 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
     {
         try
         {
-            var scan = new Scan(rest) { KeysOnly = true, Timeout = Timeout };
+            var scan = new Scan(rest) { KeysOnly = true, IncludesReleasedLocks = true, Timeout = Timeout };
             return (await store.ScanPageAsync(scan, cancellationToken).ConfigureAwait(false), null);
         }
         catch (PaxiException fault)
@@ -143,13 +150,17 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
             return (Guarded(KeyRange.Of(entry.Key)), MaxGuardedInFlight);
         }
 
-        // A DeleteRange returns no value, but needs revisions. Only a key that has one shows that they are enabled.
-        return entry.ModRevision > 0
-            ? (new DeleteRange(KeyRange.Of(entry.Key)) { Timeout = Timeout }, MaxInFlight)
-            : (new Delete(entry.Key) { Timeout = Timeout }, MaxPlainInFlight);
+        // A DeleteRange need not return a value, but needs revisions. Only a key with one shows that they are enabled.
+        if (entry.ModRevision <= 0)
+        {
+            return (new Delete(entry.Key) { Timeout = Timeout }, MaxPlainInFlight);
+        }
+
+        var delete = DeleteOf(KeyRange.Of(entry.Key)) with { Timeout = Timeout };
+        return (delete, delete.WantsPrevious ? MaxPlainInFlight : MaxInFlight);
     }
 
-    private Conditional Guarded(KeyRange key) => new(Guard, [new DeleteRange(key)], []) { Timeout = Timeout };
+    private Conditional Guarded(KeyRange key) => new(Guard, [DeleteOf(key)], []) { Timeout = Timeout };
 
     /// <summary>Also records the deletes that have ended already, so that a failure is noticed early.</summary>
     private async ValueTask AwaitDeletesAsync(int remaining)
@@ -181,9 +192,9 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
         {
             _deleted += reply.Store switch
             {
-                DeleteResult result => result.Deleted,
-                ConditionalResult { Results: [DeleteResult result] } => result.Deleted,
-                _ => reply.Value is null ? 0 : 1,
+                DeleteResult result => CountOf(result),
+                ConditionalResult { Results: [DeleteResult result] } => CountOf(result),
+                _ => reply.Value is { } value && !LockEntries.IsReleased(value.Span) ? 1 : 0,
             };
         }
     }

@@ -79,6 +79,12 @@ public sealed record Scan(KeyRange Range) : StoreOperation
     /// <summary>Returns only entries created in this revision or earlier. 0 means no bound.</summary>
     public long MaxCreateRevision { get; init; }
 
+    /// <summary>
+    /// Whether a scan of a range without a total order also returns the records of released locks, which keep their
+    /// fencing tokens. The client filters them, so this is not sent.
+    /// </summary>
+    internal bool IncludesReleasedLocks { get; init; }
+
     internal override StoreCode Code => StoreCode.Scan;
 
     /// <summary>The part of the range that follows a key, in the direction of the scan.</summary>

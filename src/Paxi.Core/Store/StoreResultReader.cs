@@ -12,7 +12,8 @@ namespace Paxi.Actors.Store;
 /// scan        := count, (1 entry)*, 0, flags (more, has a binary key)
 /// scan-keys   := (1 key, 0 | 1 state)*, 0, 0 | 1 start of the rest, has key revisions (0 | 1)
 /// conditional := succeeded (0 | 1), what each operation of that branch gave
-/// changes     := count, (revision, key, 0 | 1 state, 0 | 1 previous state){count}, next revision, next index
+/// changes     := count, (revision, key, 0 | 1 state, 0 | 1 previous state){count}, next revision, next index,
+///                [1 if the feed of a per-object protocol has the previous states that were asked for]
 /// grant, get  := id, time-to-live, remaining, count, key{count}
 /// renew       := time-to-live of each id
 /// list        := count, id{count}, more (0 | 1)
@@ -64,7 +65,11 @@ internal ref struct StoreResultReader
             { HasKeyRevisions = _reader.Bool() },
         EraseKeys erase => EraseKeysCodec.ReadResult(erase, ref _reader),
         Conditional conditional => Branch(conditional, _reader.Bool()),
-        ReadChanges => new ChangesResult(Changes(), Number(), (int)Number()) { Revision = _revision },
+        ReadChanges read => new ChangesResult(Changes(), Number(), (int)Number())
+        {
+            FeedHasPrevious = read.WantsPrevious && !_reader.End && _reader.Bool(),
+            Revision = _revision,
+        },
         GrantLease or GetLease => new LeaseResult(Number(), Time(), Time(), Keys()) { Revision = _revision },
         RenewLeases renew =>
             new RenewResult(Array.ConvertAll(Numbers(renew.Ids.Count), TimeSpan.FromTicks)) { Revision = _revision },

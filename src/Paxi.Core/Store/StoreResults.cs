@@ -19,7 +19,10 @@ public sealed record StoreEntry(
 
 /// <summary>A change of one key in one revision: a watch event.</summary>
 /// <param name="Entry">The entry after the change, or null if the key was deleted or its lease expired.</param>
-/// <param name="Previous">The entry before the change, if requested. Null if it was absent or is compacted.</param>
+/// <param name="Previous">
+/// The entry before the change, if requested. Null if it was absent or is compacted, or if it is unknown because the
+/// change <see cref="HasGap"/>.
+/// </param>
 public sealed record KeyChange(string Key, long Revision, StoreEntry? Entry, StoreEntry? Previous)
 {
     /// <summary>
@@ -85,7 +88,14 @@ public sealed record ConditionalResult(bool Succeeded, IReadOnlyList<StoreResult
 /// <param name="NextIndex">
 /// Where to continue within that revision. It is 0 unless one revision has more changes than fit in a page.
 /// </param>
-internal sealed record ChangesResult(IReadOnlyList<KeyChange> Changes, long NextRevision, int NextIndex) : StoreResult;
+internal sealed record ChangesResult(IReadOnlyList<KeyChange> Changes, long NextRevision, int NextIndex) : StoreResult
+{
+    /// <summary>
+    /// Where each key has its own log: whether the replica has honoured <see cref="ReadChanges.WantsPrevious"/>.
+    /// Release 1f541300 ignores it.
+    /// </summary>
+    public bool FeedHasPrevious { get; init; }
+}
 
 /// <summary>The result of <see cref="GrantLease"/> and <see cref="GetLease"/>.</summary>
 /// <param name="TimeToLive">The time to live that was granted.</param>

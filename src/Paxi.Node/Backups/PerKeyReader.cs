@@ -59,7 +59,8 @@ internal sealed class PerKeyReader(
     {
         try
         {
-            return scan is null ? null : await scan(new Scan(range) { Mode = ReadMode.Log });
+            var page = new Scan(range) { Mode = ReadMode.Log, IncludesReleasedLocks = true };
+            return scan is null ? null : await scan(page);
         }
         catch (PaxiException)
         {

@@ -94,6 +94,7 @@ internal sealed class BrowseEndpoint(ReplicaAccess access, SendCommand send)
                 Limit = onlyLocks ? ScanKeys.MaxKeys : PageRows + 1 - entries.Count,
                 Mode = isCutOff ? ReadMode.Any : null,
                 Timeout = s_scanTimeout,
+                IncludesReleasedLocks = true,
             };
             ScanResult found;
             try

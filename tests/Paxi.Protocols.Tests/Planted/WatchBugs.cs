@@ -87,7 +87,7 @@ internal static class WatchBugs
             {
                 if (Replica.StoreMonitor!.Feed is { IsOpen: true } feed && alter(changed.Change!) is { } change)
                 {
-                    feed.Add(changed.Key, change);
+                    feed.Add(changed.Key, change, changed.Previous);
                 }
             }
         }

@@ -18,16 +18,20 @@ internal sealed class KeyListener
     {
     }
 
-    public KeyListener(SimulatedCluster cluster, KeyRange range, long fromRevision = 0, string[]? replicas = null)
+    public KeyListener(
+        SimulatedCluster cluster, KeyRange range, long fromRevision = 0, string[]? replicas = null,
+        bool wantsPrevious = false)
     {
         _client = cluster.AddClient(
             replicas?.Select(static id => ReplicaId.Parse(id)) ?? cluster.Replicas.Reverse(), zone: 2);
-        (_cursor, _cluster) = (new KeyCursor(range, fromRevision), cluster);
+        (_cursor, _cluster) = (new KeyCursor(range, fromRevision) { WantsPrevious = wantsPrevious }, cluster);
         Continue();
         cluster.World.Advance(TimeSpan.FromSeconds(1));
     }
 
     public List<string> Heard { get; } = [];
+
+    public List<KeyChange> Changes { get; } = [];
 
     public HashSet<ReplicaId?> Replicas { get; } = [];
 
@@ -57,6 +61,7 @@ internal sealed class KeyListener
             IsStale = command is ReadChanges ? WatchHold.CutOffRanges(reply) > 0 : IsStale;
             var batch = _cursor.Take(reply) ?? new WatchBatch([], 0);
             Replicas.UnionWith(reply.Outcome == Outcome.Done ? [reply.Leader] : []);
+            Changes.AddRange(batch.Changes);
             Heard.AddRange(batch.HasGap ? ["gap"] : batch.Changes.Select(static change =>
                 $"{change.Key} {change.Revision} {change.Entry?.Text}{(change.HasGap ? " gap" : "")}"));
             if (_cursor.Pauses)

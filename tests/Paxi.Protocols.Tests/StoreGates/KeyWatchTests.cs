@@ -39,6 +39,108 @@ public sealed class KeyWatchTests
         Assert.Equal([s_serving], watcher.Replicas);
     }
 
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("m2paxos")]
+    [InlineData("kpaxos")]
+    [InlineData("wankeeper")]
+    public void Each_write_of_a_slot_has_its_previous_value_unless_that_was_skipped(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, s_twoZones);
+        store.Client.Execute(Set("k", "0"));
+        store.Advance(1);
+        var watcher = new KeyListener(store.Cluster, KeyRange.All, wantsPrevious: true);
+        Command[] commands =
+        [
+            new Transact([Set("k", "1"), Set("k", "2")]), new Delete("k"), Set("k", "3"),
+            new Transact([Set("k", "4"), new Delete("k")]),
+        ];
+        foreach (var command in commands)
+        {
+            store.Client.Execute(command);
+            store.Advance(1);
+        }
+
+        Assert.Equal(
+            ["0 to 1", "1 to 2", "2 to ", " to 3", "unknown to "],
+            watcher.Changes.Select(static change =>
+                $"{(change.HasGap ? "unknown" : "")}{change.Previous?.Text} to {change.Entry?.Text}"));
+    }
+
+    [Fact]
+    public void A_previous_value_is_the_last_one_reported_or_unknown_while_replicas_crash()
+    {
+        using var store = new StoreCluster("wpaxos", s_twoZones);
+        var watcher = new KeyListener(store.Cluster, KeyRange.All, wantsPrevious: true);
+        var random = new Random(1);
+        foreach (var node in new[] { "2.3", "2.2", "2.1", "2.3" }.Select(id => store.Cluster.Node(id)))
+        {
+            WriteForSeconds(3);
+            node.Crash();
+            WriteForSeconds(3);
+            node.Start();
+        }
+
+        WriteForSeconds(3);
+        Assert.Contains(watcher.Changes, static change => change.HasGap);
+        Assert.InRange(watcher.Changes.Count(static change => change.Previous is not null), 100, int.MaxValue);
+        var last = new Dictionary<string, StoreEntry?>();
+        foreach (var change in watcher.Changes)
+        {
+            var expected = change.HasGap ? null : last.GetValueOrDefault(change.Key);
+            Assert.Equal(expected?.ModRevision, change.Previous?.ModRevision);
+            Assert.Equal(expected?.Text, change.Previous?.Text);
+            last[change.Key] = change.Entry;
+        }
+
+        void WriteForSeconds(int seconds)
+        {
+            for (var write = 0; write < 30 * seconds; write++)
+            {
+                var key = $"k{random.Next(3)}";
+                Command command = random.Next(5) == 0 ? new Delete(key) : Set(key, $"{random.Next()}");
+                store.Client.Send(command, static _ => { });
+                store.Advance(write % 3 == 2 ? 0.1 : 0);
+            }
+        }
+    }
+
+    [Fact]
+    public void A_watch_that_polls_refuses_previous_values()
+    {
+        using var store = new StoreCluster("vpaxos", s_twoZones);
+        var watcher = new KeyListener(store.Cluster, KeyRange.All, wantsPrevious: true);
+        Assert.Contains("a watch with previous values", watcher.Failure?.Error);
+    }
+
+    [Fact]
+    public void A_renewal_of_a_lock_is_no_event_even_at_another_replica()
+    {
+        const string State = "job/.lock/state";
+        var held = new LockRecord(7, IsHeld: true, 1, Write: 1, TimeSpan.FromHours(1), 0, Version: 1, default);
+        using var store = new StoreCluster("wpaxos", s_twoZones);
+        store.Client.Execute(Set("a", "before the lock"));
+        Write(held);
+        var watcher = new KeyListener(store, KeyRange.All);
+        Write(held with { Write = 2 });
+        store.Cluster.Node("2.3").Crash();
+        Write(held with { Write = 3 });
+        Write(held with { Write = 4 });
+        store.Advance(10);
+        Assert.Equal(["gap"], watcher.Heard);
+
+        Write(held.Released());
+        store.Client.Execute(new Delete(State));
+        store.Advance(1);
+        Assert.Equal(["gap", $"{State} 6 "], watcher.Heard);
+
+        void Write(LockRecord record)
+        {
+            store.Client.Execute(new Set(State, record.ToBytes()));
+            store.Advance(0.1);
+        }
+    }
+
     /// <summary>This is why the delete leaves a record, although that counts towards the quota.</summary>
     [Fact]
     public void The_delete_of_a_key_without_a_revision_reaches_a_watch_from_a_revision()

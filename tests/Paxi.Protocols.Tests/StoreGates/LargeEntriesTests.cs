@@ -78,7 +78,7 @@ public sealed class LargeEntriesTests
 
         Assert.Equal(
             (Outcome.Failed,
-                $"{algorithm} has no total order, so a key has at most 1024 bytes and a value at most 1048576 bytes"),
+                $"{algorithm} has no total order, so a key has 1 to 1024 bytes (the key of a set has 4096)"),
             (refused.Outcome, refused.Error));
         store.Refused(new Put("k", LongValue), StoreFault.TooLarge);
     }

@@ -115,7 +115,12 @@ public sealed class StoreGateTests
             {
                 var line = store.Refused(command, StoreFault.NoOrder);
                 Assert.StartsWith($"{protocol.Name} has no total order", line, StringComparison.Ordinal);
-                Assert.Equal(protocol.Promises.Transactions, line.Contains("conditions on single keys", StringComparison.Ordinal));
+
+                // Where each key has its own log, the refusal names its cause instead.
+                Assert.Equal(
+                    protocol.Promises is { Transactions: true, HasKeyLogs: false },
+                    line.Contains("conditions on single keys", StringComparison.Ordinal));
+                Assert.DoesNotContain("cannot execute this command", line, StringComparison.Ordinal);
             }
 
             if (protocol.Promises.Transactions)

@@ -110,12 +110,6 @@ internal sealed class StoreAdmission(
         is KeyValueOperation.Set or KeyValueOperation.Delete or KeyValueOperation.CompareAndSet
         or KeyValueOperation.Transaction;
 
-    private static string LimitsWithout(StoreCode wrapper) => wrapper == StoreCode.Large
-        ? $"a key has at most {KeyValueLimits.MaxKeyBytes} bytes and a value at most "
-            + $"{KeyValueLimits.MaxValueBytes} bytes"
-        : $"a key must be UTF-8, a transaction has at most {StoreLimits.Parts} conditions and operations, and there is "
-            + "no bulk delete";
-
     private bool IsStoreCommand(ReadOnlySpan<byte> body) =>
         StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && _features.IsStore);
 
@@ -193,7 +187,7 @@ internal sealed class StoreAdmission(
         var reason = $"replica {context.Self} has paxi.store.revisions = off";
         if (StoreBodies.IsLarge(command) && StoreBodies.IsReadOnly(command))
         {
-            var line = $"{LimitsWithout(code)}, because {reason}";
+            var line = $"{RefusalCauses.ExceededLimit(command)}, because {reason}";
             return new(Route.Refuse, StoreRefusals.Body(StoreFault.TooLarge, line), CommandStatus.Invalid);
         }
 
@@ -219,7 +213,7 @@ internal sealed class StoreAdmission(
         if (StoreBodies.IsLarge(command) && !_hasTotalOrder)
         {
             return StoreRefusals.Body(StoreFault.TooLarge,
-                $"{protocol.Name} has no total order, so {LimitsWithout(StoreBodies.CodeOf(command))}");
+                $"{protocol.Name} has no total order, so {RefusalCauses.ExceededLimit(command)}");
         }
 
         if (StoreBodies.CodeOf(command) == StoreCode.EraseKeys)
@@ -261,9 +255,8 @@ internal sealed class StoreAdmission(
         if (_hasKeyLogs)
         {
             return StoreRefusals.Body(StoreFault.NoOrder,
-                $"{protocol.Name} has no total order, which this command needs; it offers revisions and "
-                + "conditions on single keys, locks that expire, and a lease for each key (GrantLeaseAsync, "
-                + "paxi put --ttl, paxi lease renew --key); docs/concepts/per-object-store.md lists what differs");
+                $"{protocol.Name} has no total order, so {RefusalCauses.NeedOfOrder(command)} "
+                + "(docs/concepts/per-object-store.md)");
         }
 
         var offer = hasTransactions

@@ -103,6 +103,7 @@ internal sealed class HeldWatches(
         ReadFeed(feed);
         foreach (var read in reads)
         {
+            _store.Feed.KeepsPrevious |= read.Read.WantsPrevious;
             HoldOrAnswer(feed, read);
         }
 

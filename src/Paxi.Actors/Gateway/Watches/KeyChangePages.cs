@@ -32,7 +32,7 @@ internal sealed class KeyChangePages(ReplicaId self, long start, QuorumContact c
         if (held.Read.FromRevision == 0 || (Continues(held.Read, recent) && position >= recent.Start))
         {
             var from = held.Read.FromRevision == 0 ? recent.End : position;
-            results.Add(held.Sequence, CommandStatus.Done, Page(recent, from, held.Ranges).WrittenSpan);
+            results.Add(held.Sequence, CommandStatus.Done, Page(recent, from, held).WrittenSpan);
         }
         else
         {
@@ -45,27 +45,41 @@ internal sealed class KeyChangePages(ReplicaId self, long start, QuorumContact c
         return new ClientReplies(held.Batch.Session, self, cutOff, Ballot.Zero, 0, 1, results.ToBlocks()[0].Results);
     }
 
-    private WireWriter Page(RecentChanges recent, long from, RangeSet ranges)
+    /// <summary>An encoded change ends with the byte that stands for no previous state.</summary>
+    private static void Write(ChangedKey changed, WireWriter page)
     {
-        var (changes, bytes, next) = (new List<byte[]>(), 0, recent.End);
-        foreach (var changed in recent.From(from, ranges))
+        page.Raw(changed.Previous.IsEmpty ? changed.Change.AsSpan() : changed.Change.AsSpan(..^1));
+        page.Raw(changed.Previous.Span);
+    }
+
+    private WireWriter Page(RecentChanges recent, long from, HeldRead held)
+    {
+        var (changes, bytes, next) = (new List<ChangedKey>(), 0, recent.End);
+        foreach (var found in recent.From(from, held.Ranges))
         {
-            if (changes.Count > 0 && bytes + changed.Change!.Length > PageBytes)
+            var changed = held.Read.WantsPrevious ? found : found with { Previous = default };
+            var size = changed.Change!.Length + changed.Previous.Length;
+            if (changes.Count > 0 && bytes + size > PageBytes)
             {
                 next = changed.Position;
                 break;
             }
 
-            changes.Add(changed.Change!);
-            bytes += changed.Change!.Length;
+            changes.Add(changed);
+            bytes += size;
         }
 
         var page = new WireWriter(bytes + 32);
         page.VarUInt((ulong)recent.End - 1);
         page.VarInt(changes.Count);
-        changes.ForEach(change => page.Raw(change));
+        changes.ForEach(changed => Write(changed, page));
         page.VarUInt((ulong)next);
         page.VarUInt((ulong)_id);
+        if (held.Read.WantsPrevious)
+        {
+            page.Bool(true);
+        }
+
         return page;
     }
 }

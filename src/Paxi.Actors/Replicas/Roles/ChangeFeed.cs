@@ -14,10 +14,12 @@ internal sealed record WatchSignal(string Name) : INoSerializationVerificationNe
 /// <param name="Position">The store's revision, or a sequence number if the store has no global revision.</param>
 /// <param name="Key">The key in UTF-8.</param>
 /// <param name="Change">The encoded change, if the store has no history to read it from.</param>
-internal readonly record struct ChangedKey(long Position, byte[] Key, byte[]? Change = null)
+/// <param name="Previous">The encoded state that the change replaced; empty if it was absent or is not known.</param>
+internal readonly record struct ChangedKey(
+    long Position, byte[] Key, byte[]? Change = null, ReadOnlyMemory<byte> Previous = default)
 {
     /// <summary>The approximate size in memory.</summary>
-    public int Bytes => 64 + Key.Length + (Change?.Length ?? 0);
+    public int Bytes => 64 + Key.Length + (Change?.Length ?? 0) + Previous.Length;
 }
 
 /// <summary>Whether the state behind a feed has caught up since the replica started.</summary>
@@ -49,6 +51,11 @@ internal sealed class ChangeFeed
 
     public bool IsOpen => _gateway is not null;
 
+    /// <summary>
+    /// Whether a watch has asked for previous values since the feed was opened. Until then, no write copies one.
+    /// </summary>
+    public bool KeepsPrevious { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public FeedProgress Progress
     {
         get => _progress;
@@ -62,6 +69,7 @@ internal sealed class ChangeFeed
         lock (_gate)
         {
             (_gateway, _keys, _bytes, _start, _end, _isSignalled) = (gateway, [], 0, next, next, false);
+            KeepsPrevious = false;
         }
     }
 
@@ -100,11 +108,11 @@ internal sealed class ChangeFeed
     }
 
     /// <summary>Adds one change of a key that has its own log. Call it on the executing thread.</summary>
-    public void Add(ReadOnlySpan<byte> key, byte[] change)
+    public void Add(ReadOnlySpan<byte> key, byte[] change, ReadOnlyMemory<byte> previous)
     {
         lock (_gate)
         {
-            if (!TryAdd(new ChangedKey(_end++, key.ToArray(), change)))
+            if (!TryAdd(new ChangedKey(_end++, key.ToArray(), change, previous)))
             {
                 (_keys, _bytes, _start) = ([], 0, _end);
             }

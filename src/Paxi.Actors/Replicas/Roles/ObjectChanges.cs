@@ -18,11 +18,13 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
     private readonly long _settingFloor = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
     private readonly long _creationFloor = context.Epoch.Generation.RevisionFloor;
 
-    /// <summary>For a key without a revision, the value is kept too, because nothing else reveals a change.</summary>
-    private readonly Dictionary<ObjectKey, (KeyMetadata Facts, byte[]? Uncounted, long Changes)> _statesBefore = [];
+    private readonly Dictionary<ObjectKey, StateBefore> _statesBefore = [];
 
     /// <summary>The object of the last call of <see cref="Before"/>.</summary>
     private ObjectKey _changing;
+
+    /// <summary>During <see cref="After"/>: the key's last published state, or else its state before.</summary>
+    private (long Revision, ReadOnlyMemory<byte> Encoded) _previous;
 
     /// <summary>Whether the replica has watchers now.</summary>
     public bool IsWatched => _feed is { IsOpen: true } && _store is not null;
@@ -64,7 +66,10 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
             var metadata = _store!.RevisionOf(key);
             var valueWithoutRevision =
                 metadata is { Mod: 0, Version: > 0 } ? _store.VersionsOf(key).Newest.ToArray() : null;
-            _statesBefore[key] = (metadata, valueWithoutRevision, _store.ExecutedChanges);
+            var encoded = _feed!.KeepsPrevious && metadata is { Mod: > 0, Version: > 0 }
+                ? Encode(new KeyState(metadata, _store.VersionsOf(key).Newest))
+                : null;
+            _statesBefore[key] = new StateBefore(metadata, valueWithoutRevision, encoded, _store.ExecutedChanges);
             _changing = key;
             _store.DroppingVersions = ReportSoFar;
         }
@@ -83,7 +88,21 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
             return;
         }
 
-        var (before, valueWithoutRevision, changes) = known;
+        _previous = (known.Metadata.Mod, known.Encoded);
+        PublishSince(key, known);
+        _previous = default;
+    }
+
+    private static byte[] Encode(KeyState state)
+    {
+        var encoded = new byte[state.Size];
+        state.Put(encoded);
+        return encoded;
+    }
+
+    private void PublishSince(ObjectKey key, StateBefore known)
+    {
+        var (before, valueWithoutRevision, _, changes) = known;
         var after = _store!.RevisionOf(key);
         if (after == default && before is { Mod: > 0, Version: > 0 })
         {
@@ -190,6 +209,16 @@ internal sealed class ObjectChanges(ReplicaContext context, IStateMachine machin
             new byte[KeyMetadata.SizeOf(metadata.Mod) + BufferWriting.SizeOfBytes(key.Length) + state.Size + 1];
         var rest = change.AsSpan(BufferWriting.PutVarUInt(change, (ulong)metadata.Mod));
         state.Put(rest[PackedVersions.Put(rest, key.Span)..]);
-        _feed!.Add(key.Span, change);
+
+        // If revisions are missing in between, the state that this change replaced is not known.
+        _feed!.Add(key.Span, change, _previous.Revision + 1 == metadata.Mod ? _previous.Encoded : default);
+        _previous = _feed.KeepsPrevious && !state.IsAbsent
+            ? (metadata.Mod, change.AsMemory(change.Length - 1 - state.Size, state.Size))
+            : default;
     }
+
+    /// <param name="ValueWithoutRevision">Kept for a key without a revision, as nothing else reveals a change.</param>
+    /// <param name="Encoded">The state of a key with a value and a revision, if watches want previous values.</param>
+    private readonly record struct StateBefore(
+        KeyMetadata Metadata, byte[]? ValueWithoutRevision, byte[]? Encoded, long ExecutedChanges);
 }

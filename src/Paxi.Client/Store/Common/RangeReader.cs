@@ -141,6 +141,9 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         while (true)
         {
             var page = await ListAsync(command, cancellation).ConfigureAwait(false);
+            var isAmongLocks = !scan.IncludesReleasedLocks && LockEntries.HasRecord(page);
+            var isCut = isAmongLocks && command.KeysOnly;
+            page = isCut ? LockEntries.BeforeFirstRecord(page, command) : page;
             await foreach (var entry in EntriesAsync(scan, page, cancellation).ConfigureAwait(false))
             {
                 if (entries.Count == limit || bytes >= StoreLimits.PageBytes)
@@ -158,13 +161,18 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
             }
 
             var wanted = limit == ScanKeys.MaxKeys ? 1 : limit;
-            if (entries.Count >= wanted || bytes >= ScanKeys.PageBytes / 2)
+            if (!isCut && (entries.Count >= wanted || bytes >= ScanKeys.PageBytes / 2))
             {
                 return new ScanResult(entries, ScanResult.Uncounted, HasMore: true);
             }
 
             // Some protocols list deleted keys too. A small limit would skip them only a few at a time.
-            command = command with { Range = rest, Limit = Math.Min(4 * command.Limit, ScanKeys.MaxKeys) };
+            command = command with
+            {
+                Range = rest,
+                Limit = Math.Min(4 * command.Limit, ScanKeys.MaxKeys),
+                KeysOnly = scan.KeysOnly && !isAmongLocks,
+            };
         }
     }
 
@@ -174,7 +182,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         return reply.Store as KeyPage ?? throw StoreClientBase.ExceptionFor(command, reply, cancellationToken);
     }
 
-    /// <summary>Yields the page's entries. Keys listed without one are read, several at a time.</summary>
+    /// <summary>Yields the entries that the scan shows. Keys listed without one are read, several at a time.</summary>
     private async IAsyncEnumerable<StoreEntry> EntriesAsync(
         Scan scan, KeyPage page, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -189,9 +197,9 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
                 read = new Queue<StoreEntry?>(await Task.WhenAll(reads).ConfigureAwait(false));
             }
 
-            if ((listed ?? read.Dequeue()) is { } entry)
+            if ((listed ?? read.Dequeue()) is { } entry && (scan.IncludesReleasedLocks || LockEntries.IsShown(entry)))
             {
-                yield return entry;
+                yield return scan.KeysOnly && !entry.Value.IsEmpty ? entry with { Value = default } : entry;
             }
         }
     }
@@ -209,12 +217,10 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
                 throw StoreClientBase.ExceptionFor(scan, reply, cancellation);
             }
 
-            return reply.Value is { } value
-                ? new StoreEntry(key, scan.KeysOnly ? default : value, 0, 0, 1, 0)
-                : null;
+            return reply.Value is { } value ? new StoreEntry(key, value, 0, 0, 1, 0) : null;
         }
 
-        var get = new Scan(KeyRange.Of(key)) { KeysOnly = scan.KeysOnly };
+        var get = new Scan(KeyRange.Of(key)) { KeysOnly = scan.KeysOnly && !LockEntries.IsRecordKey(key) };
         var command = new Conditional([], [get], []) { Mode = scan.Mode, Timeout = scan.Timeout };
         var result = await store.DoAsync<ConditionalResult>(command, cancellation).ConfigureAwait(false);
         return ((ScanResult)result.Results[0]).Entries is [var entry] ? entry : null;

@@ -132,7 +132,7 @@ internal sealed class KeyLockClient
         }
     }
 
-    public async IAsyncEnumerable<StoreEntry> ObserveAsync(
+    public async IAsyncEnumerable<StoreEntry?> ObserveAsync(
         string name, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var view = ViewOf(name);
@@ -140,10 +140,7 @@ internal sealed class KeyLockClient
         for (var steps = reader.Read(); ; steps = reader.ReadNext())
         {
             await RunAsync(steps, waitsThroughOutages: true, cancellation).ConfigureAwait(false);
-            if (EntryOf(view, reader.Leader) is { } leader)
-            {
-                yield return leader;
-            }
+            yield return EntryOf(view, reader.Leader);
         }
     }
 

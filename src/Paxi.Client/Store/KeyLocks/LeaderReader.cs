@@ -8,6 +8,15 @@ internal sealed class LeaderReader(LockView view)
     /// <summary>How often an observer checks that its replica is not merely cut off, while nobody leads.</summary>
     private static readonly TimeSpan ConfirmInterval = TimeSpan.FromSeconds(10);
 
+    /// <summary>
+    /// The record that was first read or last reported as the leader. It outlasts the leadership, because a replica
+    /// that lags may still show it after its key was deleted.
+    /// </summary>
+    private LockRecord? _known;
+
+    /// <summary>Whether the first read found that record held, but not renewed for its time to live.</summary>
+    private bool _seemedExpired;
+
     /// <summary>The holder, after the steps of either method; null if there is none.</summary>
     public LockRecord? Leader { get; private set; }
 
@@ -22,12 +31,14 @@ internal sealed class LeaderReader(LockView view)
         }
 
         Leader = view.Record is { IsHeld: true } held && !(wasFree && held.IsSameWrite(earlierRecord)) ? held : null;
+        _known = view.Record;
+        _seemedExpired = Leader is null;
     }
 
-    /// <summary>Polls, after <see cref="Read"/>, until the leader or its value changes.</summary>
+    /// <summary>Polls, after <see cref="Read"/>, until the leader or its value changes, or nobody leads.</summary>
     public IEnumerable<LockStep> ReadNext()
     {
-        var (known, started) = (view.Record, view.Clock.Now);
+        var started = view.Clock.Now;
         while (true)
         {
             var confirmAt = view.Clock.Now
@@ -43,23 +54,30 @@ internal sealed class LeaderReader(LockView view)
                 yield return step;
             }
 
-            if (view.Record is { IsHeld: true } record && ShowsChange(record, known))
+            if (view.Record is { IsHeld: true } record && ShowsChange(record))
             {
-                Leader = record;
+                Leader = _known = record;
+                _seemedExpired = false;
+                yield break;
+            }
+
+            if (Leader is not null && view.Record is not { IsHeld: true })
+            {
+                Leader = null;
                 yield break;
             }
         }
     }
 
-    private bool ShowsChange(LockRecord held, LockRecord? known)
+    private bool ShowsChange(LockRecord held)
     {
-        if (!held.IsSameTenure(known) || held.Version != known!.Version)
+        if (!held.IsSameTenure(_known) || held.Version != _known!.Version)
         {
             return true;
         }
 
         // A renewal is a change only if the holder was reported as expired.
-        return Leader is null && !held.IsSameWrite(known);
+        return _seemedExpired && !held.IsSameWrite(_known);
     }
 
     /// <summary>Polls the nearest replica until the record changes, or until the given tick.</summary>

@@ -170,15 +170,21 @@ internal sealed class LockKeys(StoreClient store, string name)
     public async Task<StoreEntry?> LeaderAsync(CancellationToken cancellation) =>
         (await FindAsync(new Scan(_range), isLast: false, cancellation, retries: false).ConfigureAwait(false)).Entry;
 
-    public async IAsyncEnumerable<StoreEntry> ObserveAsync([EnumeratorCancellation] CancellationToken cancellation)
+    /// <summary>Yields each new leader or value, and null when nobody leads.</summary>
+    public async IAsyncEnumerable<StoreEntry?> ObserveAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         StoreEntry? reported = null;
-        while (true)
+        for (var isFirst = true; ; isFirst = false)
         {
             var (leader, revision) = await FindAsync(new Scan(_range), isLast: false, cancellation)
                 .ConfigureAwait(false);
             if (leader is null)
             {
+                if (isFirst || reported is not null)
+                {
+                    yield return reported = null;
+                }
+
                 var changes = store.Watches.ChangesAsync(_range, revision + 1, cancellation)
                     .GetAsyncEnumerator(cancellation);
                 await using (changes.ConfigureAwait(false))

@@ -32,6 +32,7 @@ internal sealed class KeyCursor
     private readonly KeyRange _range;
     private readonly bool _hasFirstRevision;
     private readonly WatchedKeys _keys;
+    private readonly WatchedLocks _locks = new();
 
     /// <summary>Keys that the last scan gave no state for, so that each is read by itself.</summary>
     private readonly Queue<string> _keysToCheck = new();
@@ -44,6 +45,9 @@ internal sealed class KeyCursor
 
     /// <summary>Whether the first scan has met a key without a revision, which only its value identifies.</summary>
     private bool _needsValues;
+
+    /// <summary>Whether the last page had the record of a lock, so that the next one is read with values.</summary>
+    private bool _isAmongLocks;
     private int _readsBetweenConfirms;
     private int _readsUntilConfirm;
 
@@ -54,6 +58,7 @@ internal sealed class KeyCursor
         if (fromRevision > 0)
         {
             _keys.StartAfter(range.ToString(), Math.Max(fromRevision - 1, 1));
+            _locks.StartUnknown(range.ToString());
             _reportsChanges = _hasFirstRevision = true;
         }
     }
@@ -116,13 +121,18 @@ internal sealed class KeyCursor
         init => (field, _phase) = (value, value ? Phase.Opening : Phase.Enabling);
     }
 
+    /// <summary>Whether each change has either its previous entry or a gap. It fails if there is no feed.</summary>
+    public bool WantsPrevious { get; init; }
+
     /// <summary>The approximate memory that the names of its keys take.</summary>
-    public long NameBytes => _keys.Bytes;
+    public long NameBytes => _keys.Bytes + _locks.Bytes;
 
     private bool Polls => _keys.IsPolled;
 
+    private bool ScansKeysOnly => !_reportsChanges && !Polls && !_needsValues && !_isAmongLocks;
+
     /// <summary>Frees the names. The cursor cannot be used afterwards.</summary>
-    public void Abandon() => _keys.Clear();
+    public void Abandon() => ForgetKeys();
 
     /// <summary>Whether <see cref="Take"/> can continue after this failure.</summary>
     public bool Survives(StoreCommand command, Reply reply)
@@ -142,7 +152,7 @@ internal sealed class KeyCursor
         // The replica has no feed, so the cursor falls back to scans.
         if (command is ReadChanges && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
         {
-            return !IsBestEffort;
+            return !IsBestEffort && !WantsPrevious;
         }
 
         return StoreClientBase.IsRefusedScan(command, reply);
@@ -157,15 +167,14 @@ internal sealed class KeyCursor
             return new ScanKeys(_unscanned) { WantsDeleted = true, Mode = ReadMode.Log, Timeout = ConfirmTimeout };
         }
 
-        var isKeysOnly = !_reportsChanges && !Polls && !_needsValues;
         StoreCommand command = _phase switch
         {
             Phase.Enabling => ClientProbes.Revisions,
-            Phase.Opening => WatchHold.Of(new ReadChanges([_range], 0), WatchHold.AtOnce),
-            Phase.Scanning => new ScanKeys(_unscanned) { KeysOnly = isKeysOnly, WantsDeleted = true },
+            Phase.Opening => WatchHold.Of(default(WatchCursor).Read([_range], WantsPrevious), WatchHold.AtOnce),
+            Phase.Scanning => new ScanKeys(_unscanned) { KeysOnly = ScansKeysOnly, WantsDeleted = true },
             Phase.Checking => new Scan(KeyRange.Of(_keysToCheck.Peek())),
             _ => WatchHold.Of(
-                Position.Read([_range], wantsPrevious: false),
+                Position.Read([_range], WantsPrevious),
                 HasStarted && !HasUncertainKeys ? channel : WatchHold.AtOnce),
         };
 
@@ -240,13 +249,39 @@ internal sealed class KeyCursor
             return null;
         }
 
-        return IsBestEffort ? new WatchBatch(changes, 0) : _keys.Take(changes, areCurrent: false);
+        return IsBestEffort ? new WatchBatch(changes, 0) : NewChanges(changes, areCurrent: false);
     }
 
     private static IEnumerable<KeyChange> StatesOf(KeyPage page) =>
         page.Keys.Select(static key => key.Entry).OfType<StoreEntry>()
             .Select(static entry =>
                 new KeyChange(entry.Key, entry.ModRevision, entry.Version > 0 ? entry : null, null));
+
+    /// <summary>
+    /// A state from a scan has no previous entry. After a gap, the feed's is not the one that the listener saw last.
+    /// </summary>
+    private static KeyChange WithPreviousOrGap(KeyChange change) =>
+        change is { HasGap: true } or { Previous: null, Entry: not { Version: 1 } }
+            ? change with { Previous = null, HasGap = true }
+            : change;
+
+    /// <returns>Null if the listener is to get none of the changes.</returns>
+    private WatchBatch? NewChanges(IEnumerable<KeyChange> changes, bool areCurrent)
+    {
+        if (_keys.Take(changes, areCurrent) is not { } batch)
+        {
+            return null;
+        }
+
+        var shown = _locks.Take(WantsPrevious ? [.. batch.Changes.Select(WithPreviousOrGap)] : batch.Changes);
+        return shown.Count == 0 ? null : batch with { Changes = shown };
+    }
+
+    private void ForgetKeys()
+    {
+        _keys.Clear();
+        _locks.Clear();
+    }
 
     private WatchBatch? FollowWithoutScan()
     {
@@ -262,7 +297,7 @@ internal sealed class KeyCursor
         _reportsChanges = HasStarted || _hasFirstRevision;
         if (!_reportsChanges)
         {
-            _keys.Clear();
+            ForgetKeys();
             InitialState?.Enqueue(new WatchBatch([], 0) { HasGap = true });
         }
 
@@ -282,10 +317,17 @@ internal sealed class KeyCursor
 
     private WatchBatch? OnScanPage(KeyPage page)
     {
-        if (!_reportsChanges && !Polls && !_needsValues && page.Keys.Any(static key => key.Entry is { ModRevision: 0 }))
+        var lacksValues = ScansKeysOnly;
+        if (lacksValues && page.Keys.Any(static key => key.Entry is { ModRevision: 0 }))
         {
             _needsValues = true;
             return null;
+        }
+
+        _isAmongLocks = LockEntries.HasRecord(page);
+        if (lacksValues && _isAmongLocks)
+        {
+            page = LockEntries.BeforeFirstRecord(page, new ScanKeys(_unscanned));
         }
 
         // With a feed, old deletes are forgotten, so the deleted keys that are not known would be reported again.
@@ -368,7 +410,7 @@ internal sealed class KeyCursor
 
         var absent = _keys.UncertainKeys.Where(key => scanned.Contains(Encoding.UTF8.GetBytes(key)))
             .Except(page.Keys.Select(static key => key.Key)).Select(static key => new KeyChange(key, 0, null, null));
-        return _keys.Take(
+        return NewChanges(
             [.. StatesOf(page).Where(state => _keys.UncertainKeys.Contains(state.Key)), .. absent], areCurrent: true);
     }
 
@@ -376,15 +418,17 @@ internal sealed class KeyCursor
     {
         if (_reportsChanges)
         {
-            return _keys.Take(states, areCurrent: Polls);
+            return NewChanges(states, areCurrent: Polls);
         }
 
         foreach (var state in states)
         {
             _keys.StartAt(state);
+            _locks.StartAt(state);
         }
 
-        InitialState?.Enqueue(new WatchBatch([.. states.Where(static state => state.Entry is not null)], 0));
+        InitialState?.Enqueue(
+            new WatchBatch([.. states.Where(static state => LockEntries.IsShown(state.Entry))], 0));
         return null;
     }
 }

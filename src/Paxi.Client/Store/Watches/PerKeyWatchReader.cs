@@ -14,6 +14,7 @@ internal sealed class PerKeyWatchReader(
     {
         InitialState = options.OnInitialState is null ? null : new(),
         IsBestEffort = options.IsBestEffort,
+        WantsPrevious = options.WantsPrevious,
     };
 
     /// <summary>How many of its own reads have failed since it last advanced.</summary>
@@ -29,7 +30,7 @@ internal sealed class PerKeyWatchReader(
     private bool _isPinned = true;
     private bool _isCutOff;
 
-    public override ChannelKind Kind => new(WantsPrevious: false, IsPerKey: true, _isPinned, _isCutOff);
+    public override ChannelKind Kind => new(options.WantsPrevious, IsPerKey: true, _isPinned, _isCutOff);
 
     private SemaphoreSlim ReadSlots => _failures > 0 || _keyCursor.IsConfirming ? Bounds.SlowReads : Bounds.Reads;
 
@@ -91,6 +92,13 @@ internal sealed class PerKeyWatchReader(
         if (await TrySendAsync(command, cancellation).ConfigureAwait(false) is not { } reply)
         {
             return;
+        }
+
+        if (options.WantsPrevious && reply.Store is ChangesResult { FeedHasPrevious: false })
+        {
+            throw StoreRefusedException.Of(StoreFault.NoOrder,
+                $"replica {reply.Leader} runs an earlier release, in which a watch has no previous values without a "
+                + "total order; upgrade the replica, or watch without WantsPrevious");
         }
 
         // A page that does not fit is read again with a lower limit.

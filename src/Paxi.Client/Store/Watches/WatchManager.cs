@@ -83,12 +83,11 @@ internal sealed class WatchManager(StoreClientBase store)
             // The keys may have their own logs. If not, the next command is refused too.
         }
 
-        if (options.WantsPrevious || (options.FromRevision > 0 && !range.IsSingle))
+        if (options.FromRevision > 0 && !range.IsSingle)
         {
             throw StoreRefusedException.Of(StoreFault.NoOrder,
-                "the protocol has no total order, so a watch has no previous values, and only a watch of "
-                + "one key can begin at a revision; watch from now on, and then scan "
-                + "(docs/concepts/per-object-store.md)");
+                "the protocol has no total order, so a watch of a range cannot begin at a revision; watch from now on, "
+                + "and then scan (docs/concepts/per-object-store.md)");
         }
 
         var watch = await BeginAsync(new PerKeyWatchReader(store, range, options, Bounds)).ConfigureAwait(false);

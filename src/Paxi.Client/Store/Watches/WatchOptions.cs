@@ -8,7 +8,10 @@ public sealed record WatchOptions
     /// </summary>
     public long FromRevision { get; init; }
 
-    /// <summary>Whether each change includes the entry that it replaced. Per-object protocols refuse this.</summary>
+    /// <summary>
+    /// Whether each change includes the entry that it replaced. In per-object protocols, a change whose previous entry
+    /// is unknown has <see cref="KeyChange.HasGap"/> instead.
+    /// </summary>
     public bool WantsPrevious { get; init; }
 
     /// <summary>

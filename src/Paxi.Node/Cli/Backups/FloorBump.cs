@@ -79,7 +79,7 @@ internal sealed class FloorBump(
 
     private async Task RaiseLocksAsync(LockFloor floor)
     {
-        for (var scan = new Scan(KeyRange.All) { KeysOnly = true }; ;)
+        for (var scan = new Scan(KeyRange.All) { KeysOnly = true, IncludesReleasedLocks = true }; ;)
         {
             var page = await call.ScanAsync(scan);
             var locks = page.Entries

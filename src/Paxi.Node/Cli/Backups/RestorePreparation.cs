@@ -246,8 +246,11 @@ internal sealed class RestorePreparation(
             return false;
         }
 
-        async Task<bool> FindsNoKeyAsync(ReadMode mode) =>
-            (await call.ScanAsync(new Scan(KeyRange.All) { Limit = 1, KeysOnly = true, Mode = mode })).Entries is [];
+        async Task<bool> FindsNoKeyAsync(ReadMode mode)
+        {
+            var scan = new Scan(KeyRange.All) { Limit = 1, KeysOnly = true, IncludesReleasedLocks = true, Mode = mode };
+            return (await call.ScanAsync(scan)).Entries is [];
+        }
     }
 
     private static PaxiFailedException Failed(string error) => new(Replies.Failed(error));
