@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
+using Paxi.Node.Common;
 using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Cli;
@@ -18,7 +19,7 @@ internal sealed class ComparisonReport(IReadOnlyList<Candidate> candidates, stri
             var names = candidates.Select(static candidate => candidate.Name);
             return (axis, Turns) switch
             {
-                (null, _) => $"{string.Join(" and ", names)} in {Turns} turns",
+                (null, _) => $"{string.Join(" and ", names)} in {ValueText.Counted(Turns, "turn")}",
                 (_, 1) => $"{string.Join(", ", names)}: replicas as processes, over {axis}",
                 _ => $"{string.Join(", ", names)}: replicas as processes, over {axis}; each point is the run with the "
                     + $"median throughput of {Turns} turns",
@@ -58,7 +59,8 @@ internal sealed class ComparisonReport(IReadOnlyList<Candidate> candidates, stri
         foreach (var same in rounds.GroupBy(static round => round.Value))
         {
             output.WriteLine((axis is null ? "" : $"{axis} = {same.Key}: ")
-                + $"{same.Count()} turns of {candidates.Count} candidates; median (minimum to maximum)");
+                + $"{ValueText.Counted(same.Count(), "turn")} of {ValueText.Counted(candidates.Count, "candidate")}; "
+                + "median (minimum to maximum)");
             for (var index = 0; index < candidates.Count; index++)
             {
                 Print(output, [.. same], index);
@@ -113,12 +115,15 @@ internal sealed class ComparisonReport(IReadOnlyList<Candidate> candidates, stri
     {
         var own = Array.ConvertAll(turns, turn => turn.Runs[index].Report);
         string Show(Func<LoadReport, double> figure, string format) => Spread.Of(own.Select(figure)).Show(format);
+        var measured = own.Where(static run => run.MissingResults is null).ToArray();
+        string ShowMeasured(Func<LoadReport, double> figure, string format) =>
+            measured.Length == 0 ? "-" : Spread.Of(measured.Select(figure)).Show(format);
 
         var letter = (char)('A' + index);
         output.WriteLine($"  {letter}  {candidates[index].Name}");
         output.WriteLine($"     operations/s {Show(static run => run.OperationsPerSecond, "N0")}   "
-            + $"p50 ms {Show(static run => run.Latency.P50, "0.000")}   "
-            + $"p99 ms {Show(static run => run.Latency.P99, "0.000")}   "
+            + $"p50 ms {ShowMeasured(static run => run.Latency.P50, "0.000")}   "
+            + $"p99 ms {ShowMeasured(static run => run.Latency.P99, "0.000")}   "
             + (own[0].Rate > 0 ? $"missed % {Show(static run => 100 * run.MissedShare, "0.##")}   " : "")
             + $"errors {own.Sum(static run => run.Errors):N0}, unknown {own.Sum(static run => run.Unknown):N0}");
         if (index > 0)
@@ -126,7 +131,7 @@ internal sealed class ComparisonReport(IReadOnlyList<Candidate> candidates, stri
             output.WriteLine($"     {letter} / A        {Ratios(turns, index).Show("0.000")}");
         }
 
-        output.WriteLine($"     CPU          {Show(static run => run.BusiestReplicaMicroseconds, "0.00")} "
+        output.WriteLine($"     CPU          {ShowMeasured(static run => run.BusiestReplicaMicroseconds, "0.00")} "
             + "µs/operation on the busiest replica");
         var worst = own.Where(static run => run.Check is not null)
             .MinBy(static run => (run.Linearizable != false, run.Linearizable));
@@ -141,6 +146,12 @@ internal sealed class ComparisonReport(IReadOnlyList<Candidate> candidates, stri
         }
 
         output.WriteLine($"     server       {candidates[index].Spec.Build.Label}");
+        foreach (var (reason, count) in own.Select(static run => run.MissingResults).OfType<string>()
+            .CountBy(static reason => reason))
+        {
+            output.WriteLine($"     warning      in {count} of {ValueText.Counted(own.Length, "turn")}, {reason}");
+        }
+
         if (own.Any(static run => run.Warning is not null))
         {
             output.WriteLine($"     warning      {CpuUse.Warning([.. own.Select(static run => run.Cpu)])}");

@@ -4,6 +4,7 @@ using Paxi.Bench.Echo;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Workloads;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 
@@ -72,7 +73,8 @@ internal static class EchoCommand
         await using var driver = new EchoDriver(settings, plan.Clients);
         var target = new LoadTarget { Algorithm = "echo", Replicas = 1, Driver = driver, Processes = () => [(server.Name, server.Id)] };
         var record = new RunRecord(
-            $"echo: one message each way between two processes, {plan.Clients} clients", CommandWords.Of(parsed), await File.ReadAllTextAsync(config, cancellation), folder);
+            $"echo: one message each way between two processes, {ValueText.Counted(plan.Clients, "client")}",
+            CommandWords.Of(parsed), await File.ReadAllTextAsync(config, cancellation), folder);
         return await Reporting.MeasureAsync(
             target, new Workload(new WorkloadSettings(), seed: 1), plan, record, ProcessMonitor.FirstExitAsync("process", [server]), output.Json(parsed), cancellation);
     }

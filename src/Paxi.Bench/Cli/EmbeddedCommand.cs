@@ -230,7 +230,9 @@ internal static class EmbeddedCommand
             var plan = load.Plan(parsed);
             var target = new LoadTarget { Algorithm = name, Replicas = Members, Driver = driver, Processes = () => others };
             var record = new RunRecord(
-                $"{name}: {plan.Clients} clients inside the leader's process, {Members} processes", CommandWords.Of(parsed),
+                $"{name}: {ValueText.Counted(plan.Clients, "client")} inside the leader's process, "
+                + $"{Members} processes",
+                CommandWords.Of(parsed),
                 await File.ReadAllTextAsync(config, cancellation), output.CreateFolder(parsed));
             // The parent process monitors the other members.
             return await Reporting.MeasureAsync(

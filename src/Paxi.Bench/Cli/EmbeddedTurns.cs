@@ -4,6 +4,7 @@ using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Versus;
 using Paxi.Node.Cli;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 
@@ -33,7 +34,7 @@ internal static class EmbeddedTurns
         var rates = systems.Zip(all, static (system, own) => new { System = system, PerSecond = Spread.Of(own) })
             .ToArray();
         var ratio = Spread.Of(all[0].Zip(all[1], static (first, second) => first / second));
-        Console.Out.WriteLine($"operations/s in {turns} turns; median (minimum to maximum)");
+        Console.Out.WriteLine($"operations/s in {ValueText.Counted(turns, "turn")}; median (minimum to maximum)");
         foreach (var rate in rates)
         {
             Console.Out.WriteLine($"  {rate.System,-16} {rate.PerSecond.Show("N0")}");

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Paxi.Bench.Comparisons;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Cli;
 
@@ -45,7 +46,9 @@ internal static class EtcdCommand
                 Processes = () => cluster.Processes,
             };
             var record = new RunRecord(
-                $"etcd: {cluster.Clients.Count} members as processes, gRPC to the leader, {plan.Clients} clients", CommandWords.Of(parsed), "", folder);
+                $"etcd: {cluster.Clients.Count} members as processes, gRPC to the leader, "
+                + ValueText.Counted(plan.Clients, "client"),
+                CommandWords.Of(parsed), "", folder);
             return await Reporting.MeasureAsync(target, workload, plan, record, cluster.Death, output.Json(parsed), cancellation);
         });
         return command;

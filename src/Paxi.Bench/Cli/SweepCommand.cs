@@ -104,11 +104,13 @@ internal static class SweepCommand
         foreach (var round in rounds)
         {
             var report = round.Runs[0].Report;
-            var latency = report.Latency;
-            var note = $"  {Bottleneck.Remark(report)}".TrimEnd();
+            var latency = report.Latency.Measured;
+            var times = string.Concat(new[] { latency?.Mean, latency?.P50, latency?.P95, latency?.P99, latency?.P999 }
+                .Select(static time => $"{ReportWriter.Figure(time),9} "));
+            var note = $"  {report.MissingResults ?? Bottleneck.Remark(report)}".TrimEnd();
             var verdict = report.Check is null || report.Linearizable == true ? "" : $"  {report.Check}";
             Console.Out.WriteLine($"  {round.Value,10} {report.OperationsPerSecond,13:N0} {report.Errors,8:N0} {report.Unknown,8:N0} {report.Missed,9:N0} " +
-                $"{latency.Mean,9:0.000} {latency.P50,9:0.000} {latency.P95,9:0.000} {latency.P99,9:0.000} {latency.P999,9:0.000} {report.PerOperation("links.sent"),8:0.00}{note}{verdict}");
+                $"{times}{report.PerOperation("links.sent"),8:0.00}{note}{verdict}");
         }
 
         Console.Out.WriteLine($"  server     {first.Build.Label}");

@@ -78,5 +78,5 @@ internal sealed record LoadSpec
         new(Fields(zones) with { KeyPrefix = keyPrefix }, (ulong)(Seed ?? DefaultSeed), zones);
 
     /// <summary>Describes the load for a report's title.</summary>
-    public string Describe() => Rate > 0 ? $"{Rate:N0} operations/s" : $"{ClientCount} clients";
+    public string Describe() => Rate > 0 ? $"{Rate:N0} operations/s" : ValueText.Counted(ClientCount, "client");
 }

@@ -10,6 +10,9 @@ internal sealed record LatencySummary(double Mean, double P50, double P95, doubl
 {
     private const double PerMillisecond = 1e6;
 
+    /// <summary>Null if no latency was recorded, so that a report does not show the zeros as results.</summary>
+    internal LatencySummary? Measured => Max > 0 ? this : null;
+
     /// <param name="nanoseconds">The latencies. An empty histogram gives all zeros.</param>
     public static LatencySummary Of(LongHistogram nanoseconds)
     {
@@ -63,7 +66,8 @@ internal sealed record LoadReport
     internal double MissedShare => Missed == 0 ? 0 : (double)Missed / (Missed + Operations + Errors + Unknown);
 
     /// <summary>The words that follow a percentile if it omits missed arrivals; otherwise empty.</summary>
-    internal string Omitted => Missed == 0 ? "" : $", without {Missed:N0} missed arrivals ({MissedShare * 100:0.##} %)";
+    internal string Omitted =>
+        Missed == 0 ? "" : $", without {ValueText.Counted(Missed, "missed arrival")} ({MissedShare * 100:0.##} %)";
 
     /// <summary>How late an open loop started its operations, which the latencies include; otherwise null.</summary>
     public LatencySummary? Lateness { get; init; }
@@ -95,6 +99,16 @@ internal sealed record LoadReport
     /// <summary>Null unless this is a latency measurement that was short of CPU time.</summary>
     internal string? Warning => CpuUse.MeasuresLatency(Clients, Rate) ? CpuUse.Warning([Cpu]) : null;
 
+    /// <summary>Why the throughput or the latencies are missing; null if neither is.</summary>
+    internal string? MissingResults => (Operations, Latency.Measured) switch
+    {
+        (0, _) => "no operation completed during the measurement",
+        (_, null) => "no operation that started during the measurement succeeded, so no latency is known",
+        _ => null,
+    };
+
+    internal IEnumerable<string> Warnings => new[] { MissingResults, Warning }.OfType<string>();
+
     /// <summary>The build that ran the replicas; null if the benchmark did not start <c>paxi server</c>.</summary>
     internal string? Server { get; init; }
 
@@ -122,7 +136,7 @@ internal sealed record LoadReport
     internal double BusiestReplicaMicroseconds =>
         Processes.Skip(1).Select(MicrosecondsPerOperation).DefaultIfEmpty().Max();
 
-    /// <summary>Microseconds of processor time that this process used for each operation.</summary>
+    /// <summary>Microseconds of processor time that this process used for each operation; 0 without any.</summary>
     public double MicrosecondsPerOperation(ProcessUse use) => Operations > 0 ? use.Processor.TotalMicroseconds / Operations : 0;
 
     /// <summary>Divides one counter by another; null if either is missing or the divisor is 0.</summary>
@@ -155,7 +169,7 @@ internal sealed record LoadReport
         {
             Linearizable = check.Verdict switch { Verdict.Yes => true, Verdict.No => false, _ => null },
             Anomaly = check.Verdict == Verdict.No && !OwesLinearizability ? check : null,
-            Check = $"{verdict} ({check.Operations:N0} operations, warm-up included, "
+            Check = $"{verdict} ({ValueText.Counted(check.Operations, "operation")}, warm-up included, "
                 + $"checked in {check.Elapsed.TotalSeconds:0.0} s)",
         };
     }

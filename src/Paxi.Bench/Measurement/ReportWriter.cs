@@ -1,5 +1,7 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Paxi.Node.Common;
 using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Measurement;
@@ -19,16 +21,16 @@ internal static class ReportWriter
             Line(text, "offered", $"{report.Rate:N0} operations/s by a Poisson process; {report.Missed:N0} missed; started late by p50 {report.Lateness?.P50:0.000}  p99 {report.Lateness?.P99:0.000} ms");
         }
 
-        Line(text, "not done", $"{report.Errors:N0} errors, {report.Unknown:N0} unknown" +
+        Line(text, "not done", $"{ValueText.Counted(report.Errors, "error")}, {report.Unknown:N0} unknown" +
             (report.FirstError is { } error ? $"; first error: {error.ReplaceLineEndings(" ")}" : ""));
-        var latency = report.Latency;
+        var latency = report.Latency.Measured;
         Line(text, "latency ms",
-            $"mean {latency.Mean:0.000}  p50 {latency.P50:0.000}  p95 {latency.P95:0.000}  p99 {latency.P99:0.000}  p99.9 {latency.P999:0.000}  max {latency.Max:0.000}"
-            + report.Omitted);
+            $"{Percentiles(latency)}  p99.9 {Figure(latency?.P999)}  max {Figure(latency?.Max)}{report.Omitted}");
         foreach (var process in report.Processes)
         {
+            var each = Figure(report.Operations > 0 ? report.MicrosecondsPerOperation(process) : null, "0.00");
             Line(text, process.Name,
-                $"{report.MicrosecondsPerOperation(process),6:0.00} µs/operation  {report.Cores(process):0.00} cores  {process.ResidentBytes / 1e6:0} MB");
+                $"{each,6} µs/operation  {report.Cores(process):0.00} cores  {process.ResidentBytes / 1e6:0} MB");
         }
 
         if (report.Ratio("leader.commands", "leader.proposed") is { } batch)
@@ -60,7 +62,7 @@ internal static class ReportWriter
             Line(text, "server", server);
         }
 
-        if (report.Warning is { } warning)
+        foreach (var warning in report.Warnings)
         {
             Line(text, "warning", warning);
         }
@@ -72,6 +74,15 @@ internal static class ReportWriter
 
         return text.ToString().TrimEnd();
     }
+
+    /// <summary>A figure for the console, or a dash if it was not measured.</summary>
+    public static string Figure(double? value, string format = "0.000") =>
+        value?.ToString(format, CultureInfo.InvariantCulture) ?? "-";
+
+    /// <summary>The mean and the percentiles up to the 99th, with their names.</summary>
+    public static string Percentiles(LatencySummary? latency) =>
+        $"mean {Figure(latency?.Mean)}  p50 {Figure(latency?.P50)}  p95 {Figure(latency?.P95)}  "
+        + $"p99 {Figure(latency?.P99)}";
 
     /// <summary>Formats the report as one line of JSON: the stable properties, then <c>details</c>.</summary>
     public static string Json(LoadReport report)

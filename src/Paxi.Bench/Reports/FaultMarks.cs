@@ -47,7 +47,7 @@ internal static class FaultMarks
             }
 
             var name = number.ToString(CultureInfo.InvariantCulture);
-            var whole = withText && faults.Length <= MaxTexts ? $"{name} {fault.Text}" : name;
+            var whole = withText && faults.Length <= MaxTexts ? $"{name}: {fault.Text}" : name;
             var width = ChartFont.Width(whole) + 8;
             var isLeft = left + width > chart.InnerWidth && left - width > Math.Max(before, used[row]);
             var text = isLeft ? whole : ChartFont.Fit(whole, Math.Max(chart.InnerWidth - left - 8, 24));

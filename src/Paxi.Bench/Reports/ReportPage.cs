@@ -1,6 +1,7 @@
 using System.Globalization;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Results;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Reports;
 
@@ -59,7 +60,8 @@ internal static class ReportPage
     }
 
     private static string Lead(LoadReport report) => string.Create(CultureInfo.InvariantCulture,
-        $"{report.Algorithm}, {report.Replicas} replicas, {report.Clients:N0} clients, "
+        $"{report.Algorithm}, {ValueText.Counted(report.Replicas, "replica")}, "
+        + $"{ValueText.Counted(report.Clients, "client")}, "
         + $"measured for {report.Seconds:0.#} s after the warm-up");
 
     private static void Verdicts(Page page, RunResult result)
@@ -78,7 +80,7 @@ internal static class ReportPage
             page.Box("bad", "Not linearizable:", result.Report.Check ?? "the checker found a contradiction");
         }
 
-        if (result.Report.Warning is { } warning)
+        foreach (var warning in result.Report.Warnings)
         {
             page.Box("notice", "Warning:", warning);
         }
@@ -92,9 +94,9 @@ internal static class ReportPage
     private static IEnumerable<(string, string)> Headline(LoadReport report) =>
     [
         (Number(report.OperationsPerSecond), "operations/s"),
-        (RunCharts.Milliseconds(report.Latency.P50), "median"),
-        (RunCharts.Milliseconds(report.Latency.P99), "99 %"),
-        (RunCharts.Milliseconds(report.Latency.P999), "99.9 %"),
+        (RunCharts.Milliseconds(report.Latency.Measured?.P50), "median"),
+        (RunCharts.Milliseconds(report.Latency.Measured?.P99), "99 %"),
+        (RunCharts.Milliseconds(report.Latency.Measured?.P999), "99.9 %"),
         (Number(report.Errors), report.Errors == 1 ? "error" : "errors"),
         (Number(report.Unknown), "unknown"),
         .. report.Rate > 0 ? [(Number(report.Missed), "missed")] : Array.Empty<(string, string)>(),
@@ -119,7 +121,7 @@ internal static class ReportPage
 
     private static void Zones(Page page, IReadOnlyList<ZoneLatency> zones)
     {
-        static Cell Value(double value) => Cell.Number(RunCharts.Digits(value));
+        static Cell Value(double? value) => Cell.Number(RunCharts.Digits(value));
         Cell[] IfMissed(string text) => zones.Any(static zone => zone.Missed > 0) ? [Cell.Number(text)] : [];
         page.Table(
             [
@@ -128,11 +130,12 @@ internal static class ReportPage
             ],
             zones.OrderBy(static zone => zone.Zone).Select(zone =>
             {
-                var latency = LatencySummary.Of(zone.Latencies);
+                var latency = LatencySummary.Of(zone.Latencies).Measured;
                 return (IReadOnlyList<Cell>)
                 [
-                    ZoneChart.NameOf(zone), Cell.Number(Number(zone.Latencies.TotalCount)), Value(latency.Mean), Value(latency.P50), Value(latency.P95), Value(latency.P99),
-                    Value(latency.Max), .. IfMissed(Number(zone.Missed)),
+                    ZoneChart.NameOf(zone), Cell.Number(Number(zone.Latencies.TotalCount)), Value(latency?.Mean),
+                    Value(latency?.P50), Value(latency?.P95), Value(latency?.P99), Value(latency?.Max),
+                    .. IfMissed(Number(zone.Missed)),
                 ];
             }));
     }
@@ -140,7 +143,7 @@ internal static class ReportPage
     private static void Summary(Page page, LoadReport report)
     {
         page.Element("h2", "All results");
-        var latency = report.Latency;
+        var latency = report.Latency.Measured;
         var rows = new List<IReadOnlyList<Cell>>
         {
             new Cell[] { "operations completed during the measurement", Cell.Number(Number(report.Operations)) },
@@ -166,7 +169,8 @@ internal static class ReportPage
 
         foreach (var (name, value) in new[]
         {
-            ("mean", latency.Mean), ("50 %", latency.P50), ("95 %", latency.P95), ("99 %", latency.P99), ("99.9 %", latency.P999), ("maximum", latency.Max),
+            ("mean", latency?.Mean), ("50 %", latency?.P50), ("95 %", latency?.P95), ("99 %", latency?.P99),
+            ("99.9 %", latency?.P999), ("maximum", latency?.Max),
         })
         {
             rows.Add([$"latency, {name} (ms)", Cell.Number(RunCharts.Digits(value))]);
@@ -197,15 +201,16 @@ internal static class ReportPage
     private static void Links(Page page, LoadReport report)
     {
         const double Little = 0.01;
-        if (report.Links.Count == 0)
+        if (report.Links.Count == 0 || report.Operations == 0)
         {
             return;
         }
 
         IReadOnlyList<Cell> Row(string from, string to, params IReadOnlyCollection<LinkUse> links) =>
         [
-            from, to, Cell.Number(Number((double)links.Sum(static link => link.Messages) / Math.Max(1, report.Operations), "0.000")),
-            Cell.Number(Number((double)links.Sum(static link => link.Bytes) / Math.Max(1, report.Operations), "0.0")),
+            from, to,
+            Cell.Number(Number((double)links.Sum(static link => link.Messages) / report.Operations, "0.000")),
+            Cell.Number(Number((double)links.Sum(static link => link.Bytes) / report.Operations, "0.0")),
         ];
         var min = Little * report.Links.Max(static link => link.Bytes);
         var others = report.Links.Where(link => link.Bytes < min).ToArray();
@@ -216,7 +221,9 @@ internal static class ReportPage
             ["from", "to", Cell.Number("messages/operation"), Cell.Number("bytes/operation")],
             [
                 .. report.Links.Where(link => link.Bytes >= min).Select(link => Row(link.From, link.To, link)),
-                .. others.Length == 0 ? (IReadOnlyList<Cell>[])[] : [Row("the others", $"{others.Length} links", others)],
+                .. others.Length == 0
+                    ? (IReadOnlyList<Cell>[])[]
+                    : [Row("the others", ValueText.Counted(others.Length, "link"), others)],
             ]);
     }
 
@@ -232,7 +239,9 @@ internal static class ReportPage
             ["process", Cell.Number("µs/operation"), Cell.Number("cores"), Cell.Number("busiest thread"), Cell.Number("memory (MB)")],
             report.Processes.Select(process => (IReadOnlyList<Cell>)
             [
-                process.Name, Cell.Number(Number(report.MicrosecondsPerOperation(process), "0.00")), Cell.Number(Number(report.Cores(process), "0.00")),
+                process.Name,
+                Cell.Number(report.Operations > 0 ? Number(report.MicrosecondsPerOperation(process), "0.00") : "–"),
+                Cell.Number(Number(report.Cores(process), "0.00")),
                 Cell.Number(Number(report.Seconds > 0 ? 100 * process.Busiest.TotalSeconds / report.Seconds : 0, "0") + " %"),
                 Cell.Number(Number(process.ResidentBytes / 1e6)),
             ]));

@@ -228,7 +228,10 @@ internal static class RunCharts
     internal static Scale LatencyScale(string label, double from, double to) =>
         to > 10 * from && from > 0 ? Scale.Log(label, from, to) : Scale.Linear(label, 0, to);
 
-    internal static string Milliseconds(double value) => Digits(value) + " ms";
+    internal static string Milliseconds(double? value) => value is null ? Digits(value) : $"{Digits(value)} ms";
+
+    /// <summary>A latency that was not measured is a dash.</summary>
+    internal static string Digits(double? value) => value is { } measured ? Digits(measured) : "–";
 
     /// <summary>Formats milliseconds with about three significant digits, the precision of the histograms.</summary>
     internal static string Digits(double value) =>

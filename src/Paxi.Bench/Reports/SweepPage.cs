@@ -1,6 +1,7 @@
 using System.Globalization;
 using MathNet.Numerics.Statistics;
 using Paxi.Bench.Measurement;
+using Paxi.Node.Common;
 using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Reports;
@@ -19,11 +20,12 @@ internal static class SweepPage
         page.Element("h1", sweep.Title);
         var points = sweep.Series.SelectMany(static series => series.Points).ToArray();
         var invalid = points.Count(static point => point.Invalid is not null);
-        page.Element("p", $"{points.Length} runs{Each(points)}, {(sweep.IsPaired ? "in turn" : $"over {sweep.Variable}")}", "lead");
+        var runs = ValueText.Counted(points.Length, "run");
+        page.Element("p", $"{runs}{Each(points)}, {(sweep.IsPaired ? "in turn" : $"over {sweep.Variable}")}", "lead");
         if (invalid > 0)
         {
-            page.Box("bad", $"{invalid} of {points.Length} runs are invalid:",
-                "they appear as rings in the charts and in red in the table. Lines, medians and ratios exclude them.");
+            page.Box("bad", $"{invalid} of {runs} {(invalid == 1 ? "is" : "are")} invalid:",
+                "such a run is a ring in the charts and red in the table. Lines, medians and ratios exclude it.");
         }
 
         ReportPage.Workload(page, points.Select(static point => point.Report));
@@ -47,8 +49,8 @@ internal static class SweepPage
     {
         static string Same(IEnumerable<string> texts) => texts.Distinct().ToArray() is [var text] ? text : "";
         return Same(points.Select(static point => string.Create(CultureInfo.InvariantCulture, $" of {point.Report.Seconds:0.#} s"))) +
-            Same(points.Select(static point => string.Create(CultureInfo.InvariantCulture, $", {point.Report.Replicas} replicas"))) +
-            Same(points.Select(static point => string.Create(CultureInfo.InvariantCulture, $", {point.Report.Clients:N0} clients")));
+            Same(points.Select(static point => $", {ValueText.Counted(point.Report.Replicas, "replica")}")) +
+            Same(points.Select(static point => $", {ValueText.Counted(point.Report.Clients, "client")}"));
     }
 
     /// <summary>Adds each series' medians, and the median and range of its paired ratios to the first.</summary>
@@ -100,7 +102,7 @@ internal static class SweepPage
     {
         page.Element("h2", "All runs");
         var rows = sweep.Series.SelectMany(static series => series.Points.Select(point => (series.Name, Point: point))).ToArray();
-        static Cell Value(double value) => Cell.Number(RunCharts.Digits(value));
+        static Cell Value(double? value) => Cell.Number(RunCharts.Digits(value));
         page.Table(
             [
                 "", sweep.Variable, Cell.Number("operations/s"), Cell.Number("mean (ms)"), Cell.Number("50 %"), Cell.Number("99 %"), Cell.Number("99.9 %"), Cell.Number("errors"),
@@ -108,11 +110,12 @@ internal static class SweepPage
             ],
             rows.Select(row =>
             {
-                var (report, latency) = (row.Point.Report, row.Point.Report.Latency);
+                var (report, latency) = (row.Point.Report, row.Point.Report.Latency.Measured);
                 return (IReadOnlyList<Cell>)
                 [
                     row.Name, new Cell(row.Point.Value) { Link = row.Point.Folder is { } folder ? $"{folder}/{ReportPage.FileName}" : null },
-                    Cell.Number(ReportPage.Number(report.OperationsPerSecond)), Value(latency.Mean), Value(latency.P50), Value(latency.P99), Value(latency.P999),
+                    Cell.Number(ReportPage.Number(report.OperationsPerSecond)), Value(latency?.Mean),
+                    Value(latency?.P50), Value(latency?.P99), Value(latency?.P999),
                     Cell.Number(ReportPage.Number(report.Errors)), Cell.Number(ReportPage.Number(report.Unknown)),
                     .. IfOpenLoop(sweep, ReportPage.Number(report.Missed)), Remark(row.Point),
                 ];
@@ -124,5 +127,5 @@ internal static class SweepPage
         point.Invalid is { } reason ? $"invalid: {reason}"
         : point.Report.Anomaly is not null ? CheckReport.NotPromised
         : point.Report.Linearizable == false ? "NOT linearizable"
-        : Bottleneck.Remark(point.Report);
+        : point.Report.MissingResults ?? Bottleneck.Remark(point.Report);
 }

@@ -88,7 +88,10 @@ internal sealed record LocalSpec
     /// <summary>Describes the journal and the client transport, for titles.</summary>
     public string Surroundings => $"journal {(IsDurable ? "disk" : "memory")}, {Access.Describe(Zones)}";
 
-    public string Title => $"{Algorithm}: {Zones * Nodes} replicas as processes{(Zones > 1 ? $" in {Zones} zones" : "")}, {Surroundings}, {Load.Describe()}, keys {Load.Fields(ClientZones).Describe()}";
+    public string Title =>
+        $"{Algorithm}: {(Zones * Nodes == 1 ? "1 replica as a process" : $"{Zones * Nodes} replicas as processes")}"
+        + $"{(Zones > 1 ? $" in {Zones} zones" : "")}, {Surroundings}, {Load.Describe()}, "
+        + $"keys {Load.Fields(ClientZones).Describe()}";
 
     /// <summary>Validates the specification without starting a process, and returns it.</summary>
     /// <exception cref="UsageException">The options conflict.</exception>

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Paxi.Bench.Reports;
 using Paxi.Bench.Runs;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Wan;
 
@@ -124,9 +125,10 @@ internal sealed class WanComparison(string commonOptions, SweepAxis? axis, IRead
         point => _regions.Select(region => point.Find(region, operation)?.ToString() ?? "-")));
 
     private TextTable Totals() => Table(
-        "Totals", ["operations", "forwarded", "steals", "messages", "linearizable"], static point =>
+        "Totals", ["operations", "operations/s", "forwarded", "steals", "messages", "linearizable"], static point =>
         [
-            Count(point.Report.Operations), Count(point.Forwarded), Count(point.Steals), Count(point.Messages),
+            Count(point.Report.Operations), ReportPage.Number(point.Report.OperationsPerSecond, "N1"),
+            Count(point.Forwarded), Count(point.Steals), Count(point.Messages),
             point.Report switch
             {
                 { Linearizable: { } verdict } => verdict ? "yes" : "no",
@@ -156,12 +158,14 @@ internal sealed class WanComparison(string commonOptions, SweepAxis? axis, IRead
             var report = point.Report;
             if (report.Errors + report.Unknown > 0)
             {
-                yield return $"{NameOf(point)}: the latencies omit {Count(report.Errors + report.Unknown)} operations "
-                    + $"that did not succeed. The first error was: {report.FirstError}";
+                yield return $"{NameOf(point)}: the latencies omit "
+                    + $"{ValueText.Counted(report.Errors + report.Unknown, "operation")} that did not succeed. "
+                    + $"The first error was: {report.FirstError}";
             }
-            else if (report.Operations == 0)
+
+            if (report.MissingResults is { } reason)
             {
-                yield return $"{NameOf(point)}: no operation completed during the measurement.";
+                yield return $"{NameOf(point)}: {reason}.";
             }
 
             if (report is { Linearizable: false, OwesLinearizability: true })

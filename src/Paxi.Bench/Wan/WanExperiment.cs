@@ -3,6 +3,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Results;
+using Paxi.Node.Common;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 
@@ -258,7 +259,10 @@ internal sealed class WanExperiment : IDisposable
     private string Title() =>
         _settings.Protocol.Name +
         (_settings.Configuration.Length == 0 ? "" : $" ({_settings.Configuration.ReplaceLineEndings(", ")})") +
-        $": {_settings.Nodes} replicas in each of {string.Join(", ", _settings.Matrix.Regions)} " +
+        $": {ValueText.Counted(_settings.Nodes, "replica")} in each of {string.Join(", ", _settings.Matrix.Regions)} " +
         $"({_settings.Matrix.Name}), virtual time, " +
-        (_settings.Rate is { } rate ? FormattableString.Invariant($"{rate}/s in each region") : $"{_settings.Clients} clients in each region") + $", {_settings.Workload.Text}";
+        (_settings.Rate is { } rate
+            ? FormattableString.Invariant($"{rate}/s")
+            : ValueText.Counted(_settings.Clients, "client")) +
+        $" in each region, {_settings.Workload.Text}";
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Results;
+using Paxi.Node.Common;
 
 namespace Paxi.Bench.Wan;
 
@@ -24,8 +25,9 @@ internal static class WanText
         }
 
         lines.Add(string.Create(CultureInfo.InvariantCulture,
-            $"  moved      {result.Forwarded:N0} commands forwarded, {result.Steals:N0} steals, "
-            + $"{result.Messages:N0} messages ({result.Bytes / 1e6:N1} MB)"));
+            $"  moved      {ValueText.Counted(result.Forwarded, "command")} forwarded, "
+            + $"{ValueText.Counted(result.Steals, "steal")}, {ValueText.Counted(result.Messages, "message")} "
+            + $"({result.Bytes / 1e6:N1} MB)"));
         if (result.Run.Ownership.Count > 0)
         {
             var last = result.Run.Ownership[^1].At;
@@ -63,9 +65,7 @@ internal static class WanText
     private static string Line(string name, WanLatencies latencies)
     {
         var (count, times) = latencies;
-        return string.Create(CultureInfo.InvariantCulture,
-            $"  {name,-11}mean {times.Mean:0.000}  p50 {times.P50:0.000}  p95 {times.P95:0.000}  "
-            + $"p99 {times.P99:0.000}  ({count:N0} operations)");
+        return $"  {name,-11}{ReportWriter.Percentiles(times.Measured)}  ({ValueText.Counted(count, "operation")})";
     }
 
     private static JsonObject Region(ZoneLatency zone, WanSamples samples)

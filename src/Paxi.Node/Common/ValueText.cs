@@ -10,6 +10,10 @@ internal static class ValueText
 {
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
+    /// <summary>A count with its noun, as in "1 key" and "2,000 keys".</summary>
+    public static string Counted(long count, string noun) =>
+        string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
+
     /// <summary>Lists choices, as in "a, b or c".</summary>
     public static string OneOf(IReadOnlyList<string> choices) => choices.Count switch
     {

@@ -110,7 +110,7 @@ public sealed class ReportPageTests
     {
         using var folder = new PageFolder("faults");
         var text = File.ReadAllText(ReportPage.Write(folder.Path, Of("faults")));
-        Assert.Contains(">1 SIGKILL 1.1, restarted<", text, StringComparison.Ordinal);
+        Assert.Contains(">1: SIGKILL 1.1, restarted<", text, StringComparison.Ordinal);
         Assert.Contains("recovery time (s)", text, StringComparison.Ordinal);
         Assert.Contains("<td class=\"number\">2.4</td>", text, StringComparison.Ordinal);
     }
@@ -121,7 +121,7 @@ public sealed class ReportPageTests
         using var folder = new PageFolder("late-fault");
         var run = Samples.Run(20, 9_000).WithFaults(new FaultMark(3, 5, "kill leader 1.1", 0.6), new FaultMark(19, null, "partition 1.1,1.2 for 2s"));
         var text = File.ReadAllText(ReportPage.Write(folder.Path, run));
-        Assert.Contains(">2 partition 1.1,1.2 for 2s<", text, StringComparison.Ordinal);
+        Assert.Contains(">2: partition 1.1,1.2 for 2s<", text, StringComparison.Ordinal);
     }
 
     /// <summary>A run that is cut short has errors in a last part of a second.</summary>

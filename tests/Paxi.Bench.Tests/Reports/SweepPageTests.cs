@@ -57,7 +57,7 @@ public sealed class SweepPageTests
         Assert.Equal(4, Directory.GetFiles(Path.Combine(folder.Path, "charts"), "*.png").Length);
         Assert.Contains("model: Multi-Paxos", text, StringComparison.Ordinal);
         Assert.Contains("M/D/1, paxos", text, StringComparison.Ordinal);
-        Assert.Contains("1 of 27 runs are invalid:", text, StringComparison.Ordinal);
+        Assert.Contains("1 of 27 runs is invalid:", text, StringComparison.Ordinal);
         Assert.Contains("invalid: replica 2.1 ended", text, StringComparison.Ordinal);
         Assert.Contains("href=\"wpaxos%203%20%C3%97%203%2064/report.html\"", text, StringComparison.Ordinal);
         Assert.DoesNotContain("NaN", text, StringComparison.Ordinal);

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Paxi.Node.Common;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
 
@@ -103,8 +104,8 @@ internal static class CheckCommand
     {
         string size = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Count(report.Operations, "operation")}, {Count(report.Partitions, "partition")}, "
-                + $"{report.Elapsed.TotalSeconds:0.00} s");
+            $"{ValueText.Counted(report.Operations, "operation")}, "
+                + $"{ValueText.Counted(report.Partitions, "partition")}, {report.Elapsed.TotalSeconds:0.00} s");
         switch (report.Verdict)
         {
             case Verdict.Yes:
@@ -168,9 +169,6 @@ internal static class CheckCommand
         writer.Flush();
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
     }
-
-    private static string Count(int number, string what) =>
-        string.Create(CultureInfo.InvariantCulture, $"{number:N0} {what}{(number == 1 ? "" : "s")}");
 
     /// <summary>Keys, values and file names must not control the terminal, or begin a line of their own.</summary>
     private static void PrintLine(TextWriter writer, string line) => writer.WriteLine(Operation.Visible(line));
