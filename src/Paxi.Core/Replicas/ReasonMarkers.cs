@@ -14,6 +14,9 @@ internal static class ReasonMarkers
     /// <summary>Only the live page reads this marker.</summary>
     public const string Crashed = "crashed by a fault injection";
 
+    /// <summary>This marker follows the replica's ID.</summary>
+    public const string AwaitsCluster = "has no data, and waits for a cluster";
+
     /// <summary>This marker is in the middle of the reason, which is also stored in the journal.</summary>
     public const string LostZone = "was removed with --accept-loss";
 }

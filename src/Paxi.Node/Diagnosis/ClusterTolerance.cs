@@ -13,7 +13,7 @@ internal sealed class ClusterTolerance(ClusterStatus status, QuorumCheck quorum,
     /// <summary>With two zones, the writes of fz = 1 need both.</summary>
     private const int ZonesForFz1 = 3;
 
-    /// <summary>One for each placement rule; empty unless every rule has a quorum.</summary>
+    /// <summary>One for each placement rule; empty unless some rule has a quorum.</summary>
     public FaultTolerance[] Rules => field ??= quorum.FindTolerance();
 
     public IrreplaceableZones? Irreplaceable => KnownProtocols.Named(status.Algorithm) is { } protocol
@@ -24,8 +24,10 @@ internal sealed class ClusterTolerance(ClusterStatus status, QuorumCheck quorum,
 
     public IEnumerable<string> Lines()
     {
-        var title = quorum is { Missing: [], CutLinks: [] } ? "Fault tolerance" : "Remaining fault tolerance";
-        foreach (var alike in Rules.GroupBy(static rule => rule.Description))
+        var isComplete = quorum is { HasQuorum: true, Missing: [], CutLinks: [] };
+        var title = isComplete ? "Fault tolerance" : "Remaining fault tolerance";
+        var served = Rules.Where(rule => !quorum.Prefixes.Contains(rule.Prefix));
+        foreach (var alike in served.GroupBy(static rule => rule.Description))
         {
             var advice = alike.Contains(Rules[^1]) && CanRaiseZoneFaults()
                 ? " To survive a zone's failure, put grid.fz = 1 in a file, and run `paxi placement apply FILE`."

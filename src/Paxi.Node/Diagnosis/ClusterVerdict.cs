@@ -19,14 +19,18 @@ internal enum Severity
 internal sealed record ClusterVerdict(Severity Severity, string Title, string Cause, string Advice)
 {
     private const string Restart = "Restart or reconnect the missing voters.";
-    private const string CheckNetwork = "Check the network between them.";
+    private const string CheckNetwork = "Check the network.";
+    private const string CheckLink = "Check the network between them.";
 
     public string Line => $"{Title}: {Cause}. {Advice}".TrimEnd();
+
+    /// <summary>Whether the advice is to restore contact with voters, which an injected fault may prevent.</summary>
+    public bool AdvisesReconnecting => Advice is Restart or CheckNetwork or CheckLink;
 
     /// <summary>A second process with a replica's ID is named beside any other problem, which it may explain.</summary>
     public static ClusterVerdict Of(ClusterStatus status, QuorumCheck quorum)
     {
-        var verdict = OfService(status, quorum);
+        var verdict = OfMissingCluster(status) ?? OfService(status, quorum);
 
         // Of two processes with one ID, each reports the other as the duplicate, so prefer the reports of ready
         // ones.
@@ -43,6 +47,33 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
             : verdict with { Cause = $"{verdict.Cause}. A {cause}" };
     }
 
+    /// <summary>Null unless replicas wait for their bootstrap, and none that answers belongs to a cluster.</summary>
+    private static ClusterVerdict? OfMissingCluster(ClusterStatus status)
+    {
+        var waiting = status.Replicas.Where(static line => line.AwaitsCluster).Select(static line => line.Id).ToArray();
+        if (waiting.Length == 0 || status.Replicas.Any(
+            static line => line.Epoch.ClusterId is not null || line.Parsed.State == ReplicaState.Running))
+        {
+            return null;
+        }
+
+        var silent = string.Join(", ", status.Replicas.Where(static line => line.Status is null)
+            .Select(static line => line.Id));
+        var cause = $"{string.Join(", ", waiting)} {(waiting.Length == 1 ? "has" : "have")} no data"
+            + (silent.Length == 0 ? "" : $"; no response from {silent}");
+        return new(Severity.Critical, "Waiting for a cluster", cause,
+            "To create a new cluster, start all initial voters, and run `paxi bootstrap` once. "
+            + "If there was data, check that the volumes are mounted instead.");
+    }
+
+    private static string Describe(QuorumRisk risk)
+    {
+        var scope = risk.Prefixes.Count == 0 ? ""
+            : $" for {ValueText.OneOf([.. risk.Prefixes.Select(QuorumCheck.NameOf)])}";
+        return $". A failure of {ValueText.OneOf([.. risk.Voters.Select(static id => $"{id}")])} "
+            + $"would lose the quorum{scope}";
+    }
+
     private static ClusterVerdict OfService(ClusterStatus status, QuorumCheck quorum)
     {
         var stalled = string.Join(", ", status.Replicas
@@ -56,22 +87,18 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
             return new(Severity.Critical, "No quorum", quorum.Reason, repair);
         }
 
-        var scope = quorum.PrefixesAtRisk.Count == 0 ? ""
-            : $" for {ValueText.OneOf([.. quorum.PrefixesAtRisk.Select(QuorumCheck.NameOf)])}";
-        var risk = quorum.Critical.Count == 0 ? ""
-            : $". A failure of {ValueText.OneOf([.. quorum.Critical.Select(static id => $"{id}")])} "
-                + $"would lose the quorum{scope}";
+        var risk = string.Concat(quorum.Risks.Select(Describe));
         var cause = quorum.Reason + risk;
         return OfFullStore(status) ?? quorum switch
         {
             _ when stalled.Length > 0 => new(Severity.Warning, "Disk stalled", cause, repair),
             { CutOff.Count: > 0 } => new(Severity.Warning, "Network partition",
-                $"{partition}. {quorum.ReasonWithoutCutOff}{risk}", "Check the network."),
+                $"{partition}. {quorum.ReasonWithoutCutOff}{risk}", CheckNetwork),
             { HasQuorum: null } => new(Severity.Warning, "Quorum unknown", cause, "Check the state of each replica."),
             _ when status.Leader is null && KnownProtocols.Named(status.Algorithm) is { NeedsLeader: true } =>
                 new(Severity.Warning, "No leader", cause, "If the election does not end, check the replicas' logs."),
             { Missing.Count: 0, CutLinks: [var link, ..] } =>
-                new(Severity.Warning, "Degraded", quorum.Describe(link), CheckNetwork),
+                new(Severity.Warning, "Degraded", quorum.Describe(link), CheckLink),
             { Missing.Count: 0 } when FindUnready(status) is { Health: { } problem } unready => new(
                 Severity.Warning, "Degraded", $"{unready.Id} is not ready: {ValueText.Escape(problem.Message)}",
                 problem.Kind == ProblemKind.NoVote
@@ -82,7 +109,7 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
                 Severity.Warning, "Disk low", $"there is no room for writes at {string.Join(", ", quorum.LowDisks)}",
                 "Delete keys, free some disk space or enlarge the disk before you stop another voter."),
             { Missing.Count: 0 } => new(Severity.Healthy, "Healthy", cause, ""),
-            { Critical.Count: 0 } => new(Severity.Warning, "Degraded", cause, repair),
+            { Risks.Count: 0 } => new(Severity.Warning, "Degraded", cause, repair),
             _ => new(Severity.Warning, "No fault tolerance left", cause, repair),
         };
     }

@@ -5,6 +5,10 @@ using Paxi.Node.Common;
 
 namespace Paxi.Node.Diagnosis;
 
+/// <summary>The voters whose single failure would lose the quorum of the same keys.</summary>
+/// <param name="Prefixes">The rules of those keys. Empty if they are all keys.</param>
+internal sealed record QuorumRisk(IReadOnlyList<ReplicaId> Voters, IReadOnlyList<string> Prefixes);
+
 /// <summary>The result of <c>status --check</c>.</summary>
 /// <param name="HasQuorum">Null if the answers of the replicas do not determine it.</param>
 internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
@@ -21,14 +25,11 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     /// <summary>If there is a quorum, the voters that do not count towards it.</summary>
     public IReadOnlyList<ReplicaId> Missing { get; init; } = [];
 
-    /// <summary>If there is a quorum, the voters whose single failure would lose it.</summary>
-    public IReadOnlyList<ReplicaId> Critical { get; init; } = [];
+    /// <summary>If there is a quorum, the single failures that would lose it for some keys.</summary>
+    public IReadOnlyList<QuorumRisk> Risks { get; init; } = [];
 
-    /// <summary>Finds the further failures that the cluster survives. Empty unless there is a quorum.</summary>
+    /// <summary>Finds the further failures that each rule survives. Empty unless some rule has a quorum.</summary>
     public Func<FaultTolerance[]> FindTolerance { get; init; } = static () => [];
-
-    /// <summary>The prefixes that one more failure can stop. Empty if that applies to all prefixes.</summary>
-    public IReadOnlyList<string> PrefixesAtRisk { get; init; } = [];
 
     /// <summary>The directions in which no messages arrive between two running voters.</summary>
     public IReadOnlyList<(ReplicaId From, ReplicaId To)> CutLinks { get; init; } = [];
@@ -139,18 +140,16 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
         var available = quorum ?? views.FirstOrDefault() ?? [];
         var cutOff = running.Select(static replica => replica.Id).Except(available).ToArray();
         var missing = string.Join(", ", voters.Except(available).Except(cutOff));
-        var count = $"{available.Count} of {voters.Length} voters are running and connected{ListCutOff(cutOff)}"
+        var count = $"{available.Count} of {ValueText.Counted(voters.Length, "voter")} "
+            + $"{(available.Count == 1 ? "is" : "are")} running and connected{ListCutOff(cutOff)}"
             + (missing.Length == 0 ? "" : $"; missing: {missing}");
         var cutLinks = running
             .SelectMany(from => running.Where(to => IsCut(from, to)).Select(to => (from.Id, to.Id))).ToArray();
+        var lines = running.ToDictionary(static replica => replica.Id);
+        var remaining = new RunningVoters(
+            [.. lines.Keys.Order()], (one, other) => AreConnected(lines[one], lines[other]));
         if (quorum is not null)
         {
-            var lines = running.ToDictionary(static replica => replica.Id);
-            var remaining = new RunningVoters(
-                [.. lines.Keys.Order()], (one, other) => AreConnected(lines[one], lines[other]));
-            var atRisk = quorums.Rules.Where(rule => remaining.FindCritical(rule.Quorums.HasBothQuorums).Any())
-                .Select(static rule => rule.Prefix).ToArray();
-
             // The status of a replica lists only the new voters of a joint epoch.
             return newest.IsJoint ? Unknown("a membership change is in progress") : new(true, count)
             {
@@ -159,8 +158,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
                 CutLinks = cutLinks,
                 CutOff = cutOff,
                 LowDisks = FindLowDisks(running),
-                Critical = [.. remaining.FindCritical(quorums.SurvivesWith)],
-                PrefixesAtRisk = atRisk.Length < quorums.Rules.Length ? atRisk : [],
+                Risks = FindRisks(quorums, remaining),
             };
         }
 
@@ -173,7 +171,31 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             ? Unknown($"the name server does not answer for {string.Join(", ", unresolved)}; check this machine's DNS")
             : quorums.Rules.Length > 1 ? Lacking(quorums, views, count)
             : new(false, count);
-        return result with { CutLinks = cutLinks, CutOff = cutOff };
+        var servesSomeKeys = result.IsSplit
+            || (result.Prefixes.Count > 0 && result.Prefixes.Count < quorums.Rules.Length);
+        return result with
+        {
+            FindTolerance = () => servesSomeKeys && !newest.IsJoint ? FaultTolerance.Of(quorums, remaining) : [],
+            CutLinks = cutLinks,
+            CutOff = cutOff,
+        };
+    }
+
+    /// <summary>Rules that depend on the same voters share one result.</summary>
+    private static QuorumRisk[] FindRisks(ClusterQuorums quorums, RunningVoters remaining)
+    {
+        (string Prefix, ReplicaId[] Voters)[] rules = quorums.Rules.IsEmpty
+            ? [("", remaining.FindCritical(quorums.SurvivesWith).ToArray())]
+            : [.. quorums.Rules.Select(
+                rule => (rule.Prefix, remaining.FindCritical(rule.Quorums.HasBothQuorums).ToArray()))];
+        return
+        [
+            .. from rule in rules
+               where rule.Voters.Length > 0
+               group rule by string.Join(' ', rule.Voters) into alike
+               let prefixes = alike.Select(static one => one.Prefix).ToArray()
+               select new QuorumRisk(alike.First().Voters, prefixes.Length == rules.Length ? [] : prefixes),
+        ];
     }
 
     /// <summary>A rule whose quorum is on any side of a partition still serves the clients on that side.</summary>

@@ -63,5 +63,9 @@ internal sealed record ReplicaLine(ReplicaAddress Replica, NodeStatus? Status, s
     /// <summary>Whether it runs and reports no problem of its own, such as a stalled disk or a divergence.</summary>
     public bool IsIntact => Health is not { IsFault: true };
 
+    /// <summary>Whether it is an empty initial voter that has found no cluster.</summary>
+    public bool AwaitsCluster =>
+        Status?.Reason?.Contains(ReasonMarkers.AwaitsCluster, StringComparison.Ordinal) == true;
+
     private bool HasVote => Epoch.Voters.IsEmpty || Epoch.Voters.Contains(Id);
 }

@@ -57,6 +57,46 @@ public sealed class FaultToleranceTests : CommandLineSpec
             (await RunAsync("status --json")).Json.GetProperty("fault_tolerance").GetRawText());
     }
 
+    [Fact]
+    public async Task Each_prefix_at_risk_is_named_with_its_own_voters()
+    {
+        _placement = new Placement(1, null, [new PlacementRule("ca/", [1], 0), new PlacementRule("oh/", [2], 0)]);
+        _stopped = "2.2";
+        Run(Fz1, "1.1 2.1 2.2 2.3 3.1 3.2 3.3 4.1 4.2 4.3");
+
+        var words = (await RunAsync("status --check")).Out.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
+
+        Assert.Contains(
+            "A failure of 1.1 would lose the quorum for keys under \"ca/\". "
+            + "A failure of 2.1 or 2.3 would lose the quorum for keys under \"oh/\".",
+            string.Join(' ', words), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Both_sides_of_a_partition_keep_their_tolerance()
+    {
+        _placement = new Placement(1, null, [new PlacementRule("ca/", [1], 0)]);
+        _cut = [.. from peer in "2.1 2.2 2.3 3.1 3.2 3.3".Split(' ') select $"1.1-{peer}"];
+        Run(Fz1, "1.1 2.1 2.2 2.3 3.1 3.2 3.3");
+
+        await ExpectInStatusAsync("Remaining fault tolerance for keys under \"ca/\": none.");
+        await ExpectInStatusAsync("Remaining fault tolerance for keys without a rule: any 1 voter, but");
+    }
+
+    [Fact]
+    public async Task A_rule_without_a_quorum_does_not_hide_the_tolerance_of_the_others()
+    {
+        _placement = new Placement(1, null, [new PlacementRule("ca/", [1], 0)]);
+        _stopped = "1.1";
+        Run(Fz1, "1.1 2.1 2.2 2.3 3.1 3.2 3.3");
+
+        await ExpectInStatusAsync("Remaining fault tolerance for keys without a rule: any 1 voter, but");
+        Assert.DoesNotContain("tolerance for keys under", (await RunAsync("status")).Out, StringComparison.Ordinal);
+        Assert.Equal(
+            """[{"prefix":"ca/","zones":0,"voters":0},{"prefix":"","zones":0,"voters":1}]""",
+            (await RunAsync("status --json")).Json.GetProperty("fault_tolerance").GetRawText());
+    }
+
     [Theory]
     [InlineData("", 3, "1.1-3.1", "none.")]
     [InlineData(Fz1, 3, "1.1-3.1", "none.")]

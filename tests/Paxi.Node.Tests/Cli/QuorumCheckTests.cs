@@ -4,6 +4,7 @@ using System.Text.Json;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Node.Administration;
 using Paxi.Node.Diagnosis;
 using Paxi.Node.HttpCommon;
@@ -105,11 +106,30 @@ public sealed class QuorumCheckTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task Only_replicas_that_know_no_cluster_are_advised_to_bootstrap()
+    {
+        var empty = new Recorded
+        {
+            State = "starting",
+            Cluster = "none",
+            Reason = ClusterBootstrap.Advice(new ReplicaId(1, 1), "run it"),
+        };
+        Answer(empty, empty, null);
+        var ran = await RunAsync("status --check");
+        Assert.Equal(1, ran.Status);
+        Assert.Contains("Waiting for a cluster: 1.1, 1.2 have no data; no response from 1.3.", ran.Out);
+        Assert.Matches(@"run\s+`paxi\s+bootstrap`", ran.Out);
+
+        Answer(empty, empty, new());
+        Assert.Contains("No quorum: ", (await RunAsync("status --check")).Out);
+    }
+
+    [Fact]
     public async Task A_voter_that_is_cut_off_is_not_called_missing()
     {
         Answer(new() { Hears = "1.1" }, new() { Hears = "1.2" }, null);
         Assert.Equal(
-            "paxi status: no quorum: 1 of 3 voters are running and connected; cut off: 1.2; missing: 1.3\n",
+            "paxi status: no quorum: 1 of 3 voters is running and connected; cut off: 1.2; missing: 1.3\n",
             (await RunAsync("status --check")).Error);
     }
 
@@ -292,7 +312,7 @@ public sealed class QuorumCheckTests : CommandLineSpec
         Answer(new(), null, null);
         var ran = await RunAsync("status --check --json");
         Assert.Equal((1, false), (ran.Status, ran.Json.GetProperty("quorum").GetBoolean()));
-        Assert.Equal("paxi status: no quorum: 1 of 3 voters are running and connected; missing: 1.2, 1.3\n", ran.Error);
+        Assert.Equal("paxi status: no quorum: 1 of 3 voters is running and connected; missing: 1.2, 1.3\n", ran.Error);
         Assert.Equal(0, (await RunAsync("status")).Status);
 
         Answer(null, null, null);

@@ -61,7 +61,7 @@ internal sealed class ClusterBootstrap(
 
     /// <summary>Why an empty replica does not serve, and what the operator can do.</summary>
     public static string Advice(ReplicaId self, string howToBootstrap) =>
-        $"{self} has no data, and waits for a cluster. If it had data, check that its volume is mounted. "
+        $"{self} {ReasonMarkers.AwaitsCluster}. If it had data, check that its volume is mounted. "
         + $"To create a new cluster, start all initial voters, and {howToBootstrap} once";
 
     public void Start() => _startedAt = host.Now;

@@ -100,7 +100,8 @@ internal static class StatusSubcommands
             }
 
             var verdict = ClusterVerdict.Of(all, quorum);
-            if (!parsed.GetValue(json) && (verdict.Severity != Severity.Healthy || quorum.PrefixesAtRisk.Count > 0))
+            var hasPrefixAtRisk = quorum.Risks.Any(static risk => risk.Prefixes.Count > 0);
+            if (!parsed.GetValue(json) && (verdict.Severity != Severity.Healthy || hasPrefixAtRisk))
             {
                 context.Out.WriteLine($"\n{Styled.Wrap(context, verdict.Line)}");
             }
