@@ -12,6 +12,19 @@ interface Reel {
     lists: string[]; texts: string[];
 }
 
+/** What is known of the previous leader or owner when another one leads. */
+export interface Takeover {
+    /** The lane of the previous one. */
+    from: number;
+    /** Whether it has asked the new one to take over. */
+    hasHandedOver: boolean;
+    /** The step in which the previous one last crashed or was paused, if that was during its time as the leader. */
+    outage?: number;
+    hasReturned: boolean;
+    /** Whether its last message to the new one was lost. */
+    isUnheard: boolean;
+}
+
 /** A run. Its steps are numbered from 0; one in which a message arrives or is lost has the name, keys and slots of the sending. */
 export class Film {
     readonly length: number;
@@ -24,6 +37,8 @@ export class Film {
     readonly logs = new Set<string>();
     /** The steps in which a log gets another leader or owner. The first owner of a key is no change. */
     readonly leaderChanges = new Set<number>();
+    /** For each of those steps but a first election, the last step in which the previous one led. */
+    private readonly previousLeads = new Map<number, number>();
     private readonly lists: string[][];
 
     constructor(readonly reel: Reel) {
@@ -32,15 +47,18 @@ export class Film {
         this.isTranscript = reel.kind.includes(Kind.Command);
         this.violation = reel.kind.indexOf(Kind.Violation);
         this.lists = reel.lists.map(list => list ? list.split(",").map(index => reel.texts[+index]) : []);
-        const leaders = new Map([["", -1]]);
+        const leads = new Map<string, number>();
         for (let step = 0; step < this.length; step++) {
             reel.ticks[step] += reel.ticks[step - 1] ?? 0;
             const kind = reel.kind[step];
             if (kind === Kind.Send) this.types.set(this.name(step), (this.types.get(this.name(step)) ?? 0) + 1);
             else if (kind >= Kind.Promise && kind <= Kind.Restore) this.logs.add(this.log(step));
             if (kind !== Kind.Lead) continue;
-            if ((leaders.get(this.log(step)) ?? this.lane(step)) !== this.lane(step)) this.leaderChanges.add(step);
-            leaders.set(this.log(step), this.lane(step));
+            const previous = leads.get(this.log(step));
+            leads.set(this.log(step), step);
+            if (previous === undefined ? this.log(step) !== "" : this.lane(previous) === this.lane(step)) continue;
+            this.leaderChanges.add(step);
+            if (previous !== undefined) this.previousLeads.set(step, previous);
         }
     }
 
@@ -67,6 +85,34 @@ export class Film {
     slots(step: number): string[] { return this.lists[this.reel.slots[this.origin(step)]]; }
 
     isPeriodic(step: number): boolean { return this.reel.periodic[this.origin(step)] === 1; }
+
+    /** Nothing unless this step replaces a leader or an owner. */
+    takeover(step: number): Takeover | undefined {
+        const previous = this.previousLeads.get(step);
+        if (previous === undefined) return undefined;
+        const takeover: Takeover = {
+            from: this.lane(previous), hasHandedOver: false, hasReturned: false, isUnheard: false,
+        };
+        for (let at = previous + 1; at < step; at++) {
+            const kind = this.kind(at);
+            if (kind >= Kind.Up && kind <= Kind.Pause && this.lane(at) === takeover.from) {
+                takeover.hasReturned = kind === Kind.Up;
+                if (kind !== Kind.Up) takeover.outage = at;
+            } else if ((kind === Kind.Arrive || kind === Kind.Lose) && this.to(at) === this.lane(step)
+                && this.lane(this.origin(at)) === takeover.from) {
+                takeover.isUnheard = kind === Kind.Lose;
+                takeover.hasHandedOver ||= kind === Kind.Arrive && this.isHandover(at, this.log(step));
+            }
+        }
+        return takeover;
+    }
+
+    /** An owner hands over one key. A leader resigns to all voters, and names its successor. */
+    private isHandover(step: number, log: string): boolean {
+        if (this.name(step) === "Handover") return this.keys(step).includes(log);
+        return this.name(step) === "HandoverNote"
+            && this.subject(step).split(" ").includes(`successor=${this.reel.lanes[this.to(step)]}`);
+    }
 
     /** The step in which a client sends the first command of a run. A transcript is read from its beginning. */
     firstCommand(): number {

@@ -2,7 +2,7 @@ import { byId, element, setText } from "./dom";
 import { Film, Kind } from "./film";
 import { Scene } from "./scene";
 import { States } from "./states";
-import { count, tell, time } from "./words";
+import { count, plural, tell, time } from "./words";
 
 const [linesBefore, lines] = [3, 9];
 
@@ -12,7 +12,8 @@ export function showHeading(film: Film): void {
     const hasFailed = verdict !== "" && !/^(passed|undecided)/.test(verdict);
     document.title = byId("title").textContent = title;
     byId("note").textContent = [
-        note, hasFailed ? "" : verdict, `${count(messages)} messages`, dropped ? `the first ${count(dropped)} steps of the run are omitted` : "",
+        note, hasFailed ? "" : verdict, plural(messages, "message"),
+        dropped ? `the film omits the first ${plural(dropped, "step")} of the run` : "",
     ].filter(Boolean).join(" · ");
     byId("verdict").hidden = !hasFailed;
     byId("failure").textContent = hasFailed ? verdict : "";

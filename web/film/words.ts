@@ -1,4 +1,4 @@
-import { Film, Kind } from "./film";
+import { Film, Kind, type Takeover } from "./film";
 
 export function time(ticks: number): string {
     return `${(ticks / 10_000).toFixed(ticks % 10_000 ? 2 : 0)} ms`;
@@ -6,6 +6,10 @@ export function time(ticks: number): string {
 
 export function count(number: number): string {
     return number.toLocaleString("en");
+}
+
+export function plural(number: number, what: string): string {
+    return `${count(number)} ${what}${number === 1 ? "" : "s"}`;
 }
 
 function shorten(text: string, most: number): string {
@@ -18,6 +22,14 @@ function brief(name: string): string {
     return name.length > 9 && name.startsWith("v") ? `v…${name.slice(-3)}` : name;
 }
 
+/** Only what the film shows of the previous leader. The reasons of a protocol are not recorded. */
+function circumstance(film: Film, { hasHandedOver, outage, hasReturned, isUnheard }: Takeover): string {
+    if (hasHandedOver) return ", which asked it to take over";
+    if (outage !== undefined && !hasReturned) return `, which is ${film.name(outage)}`;
+    if (isUnheard) return ", whose last message to it was lost";
+    return outage === undefined ? "" : `, which was ${film.name(outage)} for a time`;
+}
+
 /** A step in a sentence. */
 export function tell(film: Film, step: number): string {
     const [text, subject] = [film.text(step), film.subject(step)];
@@ -27,6 +39,11 @@ export function tell(film: Film, step: number): string {
         case Kind.Send: return `${from} sends to ${to}: ${subject}`;
         case Kind.Arrive: return `${to} receives from ${from}: ${subject}`;
         case Kind.Lose: return `lost from ${from} to ${to}, ${text}: ${subject}`;
+        case Kind.Lead: {
+            const takeover = film.takeover(step);
+            if (!takeover) return text;
+            return `${text}, replacing ${film.reel.lanes[takeover.from]}${circumstance(film, takeover)}`;
+        }
         case Kind.Up: case Kind.Down: case Kind.Pause: return `${who} ${text}`;
         case Kind.Cut: return text ? `links cut: ${text}` : "all links are restored";
         case Kind.Fault: return who ? `fault: ${who} ${text}` : `fault: ${text}`;

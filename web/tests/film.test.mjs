@@ -26,6 +26,10 @@ before(async () => {
         dotnet("test", tests, "--filter", "FullyQualifiedName~FilmExportTests.A_run_that_fails"),
         simulate("--transcript", join(folder, "scenario.txt"), "--film", join(folder, "scenario.html")),
         simulate("--transcript", join(root, "tests/Paxi.Protocols.Tests/Transcripts/wpaxos/2-steal.txt"), "--film", join(folder, "steal.html")),
+        simulate("--transcript", join(root, "tests/Paxi.Protocols.Tests/Transcripts/paxos/3-rival.txt"),
+            "--film", join(folder, "rival.html")),
+        simulate("--algorithm", "paxos", "--ops", "300", "--seed", "1", "--faults", "transfer",
+            "--film", join(folder, "transfer.html")),
         simulate("--algorithm", "wpaxos", "--ops", "300", "--faults", "none", "--film", join(folder, "seed.html")),
     ]);
 });
@@ -105,7 +109,7 @@ test("it jumps between the changes of a key's owner", async context => {
     const page = await show(context, "steal");
     await page.click("#next-leader");
     const change = await current(page);
-    assert.match(change, /ms  3\.1 leads/);
+    assert.match(change, /ms  3\.1 leads in 2\.3\.1 of k, replacing 1\.1, which asked it to take over$/);
     assert.ok(await page.isDisabled("#previous-leader"));
     await page.keyboard.press("ArrowRight");
     await page.keyboard.press("Shift+L");
@@ -113,6 +117,24 @@ test("it jumps between the changes of a key's owner", async context => {
     await page.keyboard.press("End");
     await current(page);
     assert.ok(await page.isDisabled("#next-leader"));
+});
+
+test("a new leader is told with the previous one and what has happened to it", async context => {
+    const page = await show(context, "rival");
+
+    assert.deepEqual((await told(page)).filter(line => / leads in /.test(line)),
+        ["1.1 leads in 1.1.1", "1.3 leads in 2.1.3, replacing 1.1, which is paused"]);
+});
+
+test("a leader that resigns is told as the cause of the change", async context => {
+    const page = await show(context, "transfer");
+    const changes = [await current(page)];
+    while (await page.isEnabled("#next-leader")) {
+        await page.click("#next-leader");
+        changes.push(await current(page));
+    }
+
+    assert.match(changes.join("\n"), /, replacing \d\.\d, which asked it to take over$/m);
 });
 
 test("where a history is not linearizable it jumps to the answer that is impossible", async context => {
