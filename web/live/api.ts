@@ -66,16 +66,25 @@ export async function inject(fault: Fault): Promise<void> {
     await ask(`_paxi/fault?${query}`, 10_000, { method: "POST" });
 }
 
-/** Reads, or with a value writes. As JSON, since not every key can be a path. Returns the value before, or null if absent. */
-export async function command(key: string, value?: string): Promise<Uint8Array | null> {
+export interface Reply {
+    /** The value that was read or replaced; null if the key was absent. */
+    value: Uint8Array | null;
+    /** The replica that proposed a write. The ballot of a read may be that of an earlier owner, or of another key. */
+    decidedBy?: string;
+}
+
+/** A ballot is COUNTER.ZONE.NODE, or all zeros for none. */
+const ownerOf = (ballot: string | null) => /^\d+\.([1-9]\d*\.\d+)$/.exec(ballot ?? "")?.[1];
+
+/** Reads, or with a value writes. As JSON, since not every key can be a path. */
+export async function command(key: string, value?: string): Promise<Reply> {
     const base64 = value === undefined ? null : btoa(Array.from(new TextEncoder().encode(value), byte => String.fromCharCode(byte)).join(""));
     const body = JSON.stringify({ Key: key, Value: base64 });
     const answer = await ask("./", 60_000, { method: "POST", headers: { "Content-Type": "application/json" }, body });
-    return answer.headers.get("Paxi-Value") === "absent" ? null : new Uint8Array(await answer.arrayBuffer());
-}
-
-export async function readOwner(key: string): Promise<string | null> {
-    return (await (await ask(`owner?key=${encodeURIComponent(key)}`, 3500)).json()).owner;
+    return {
+        value: answer.headers.get("Paxi-Value") === "absent" ? null : new Uint8Array(await answer.arrayBuffer()),
+        decidedBy: value === undefined ? undefined : ownerOf(answer.headers.get("Ballot")),
+    };
 }
 
 /** One line for a change that did not end well. Without an answer nobody knows whether it took effect. */

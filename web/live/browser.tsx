@@ -2,7 +2,7 @@
 import { useRef, useState } from "preact/hooks";
 import { readKeys, Refusal } from "./api";
 import type { KeyPage, KeyRow } from "./state";
-import { clock, count, none, plural, zoneColour, zoneName } from "./text";
+import { clock, count, keyText, none, plural, zoneColour, zoneName } from "./text";
 
 interface Query {
     prefix: string;
@@ -30,7 +30,7 @@ function Rows({ rows, regions }: { rows: KeyRow[]; regions?: string[] }) {
             <th>Key</th><th>Value</th>{hasOwners && <th>Last known owner</th>}{hasRules && <th>Placement rule</th>}<th>Time to live</th><th>Lock</th>
         </tr></thead>
         <tbody>{rows.map(row => <tr>
-            <th scope="row" class="stored"><bdi>{row.key}</bdi></th>
+            <th scope="row" class="stored"><bdi>{keyText(row.key)}</bdi></th>
             <td class="stored"><bdi>{row.value}</bdi>{row.isStale && <small class="fault">may be out of date</small>}</td>
             {hasOwners && <td>{row.zone === null ? "unknown" : <span style={{ color: `var(--${zoneColour(row.zone)})` }}>
                 {zoneName(row.zone, regions)}{row.owner && ` (${row.owner})`}
@@ -42,8 +42,15 @@ function Rows({ rows, regions }: { rows: KeyRow[]; regions?: string[] }) {
     </table></div>;
 }
 
-/** @param changedAt When the newest event happened. */
-export function KeyBrowser({ regions, changedAt = 0 }: { regions?: string[]; changedAt?: number }) {
+interface Props {
+    regions?: string[];
+    /** When the newest event happened. */
+    changedAt?: number;
+    /** When the last pause ended, during which events were missed. */
+    resumedAt?: number;
+}
+
+export function KeyBrowser({ regions, changedAt = 0, resumedAt = 0 }: Props) {
     const [prefix, setPrefix] = useState("");
     const [shown, setShown] = useState<{ query: Query; page: KeyPage; at: number }>();
     const [status, setStatus] = useState({ text: "", tone: "soft" });
@@ -72,6 +79,10 @@ export function KeyBrowser({ regions, changedAt = 0 }: { regions?: string[]; cha
 
     const cursors = shown?.query.cursors ?? [];
     const turn = (to: string[]) => load({ ...shown!.query, cursors: to });
+    const doubt = !shown ? undefined
+        : changedAt > shown.at ? "The cluster has changed since this list was read."
+        : resumedAt > shown.at ? "This page was paused after the list was read, and may have missed changes."
+        : undefined;
     return <section class="browser" aria-labelledby="browser">
         <h2 id="browser">Browse keys</h2>
         <form onSubmit={submit}>
@@ -87,7 +98,7 @@ export function KeyBrowser({ regions, changedAt = 0 }: { regions?: string[]; cha
         {shown?.page.isStale && <p class="fault">
             This replica had no quorum for a part of the prefix, and listed its own copy of that part. Newer keys may be missing there.
         </p>}
-        {shown && changedAt > shown.at && <p class="fault">The cluster has changed since this list was read. List the keys again.</p>}
+        {doubt && <p class="fault">{doubt} List the keys again.</p>}
         {shown && shown.page.keys.length > 0 && <Rows rows={shown.page.keys} regions={regions} />}
     </section>;
 }

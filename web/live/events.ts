@@ -14,6 +14,9 @@ const maxEvents = 200;
 /** Objects move all the time under load; what moves within this is one event. */
 const tallyMs = 10_000;
 
+/** So many moves within `tallyMs` get an event each. */
+const maxSingleMoves = 5;
+
 /** Objects by replica. */
 type Tally = Map<string, number>;
 
@@ -61,7 +64,8 @@ export class Events {
     /** Those that were away or behind, with the last slot that they had then. */
     private readonly returning = new Map<string, number>();
     private before = 0;
-    private moves?: Growing & { took: Tally; last?: Move };
+    private moves?: Growing & { took: Tally; first?: Move };
+    private singleMovesAt: number[] = [];
     private fetches?: Growing & { fetched: Tally };
 
     note(at: number, tone: Event["tone"], text: string): Event {
@@ -103,7 +107,8 @@ export class Events {
 
         const [verdict, earlier] = [view.state.verdict, before.state.verdict];
         if (verdict && earlier && verdict.title !== earlier.title) this.tell(tones[verdict.severity], verdict.title);
-        this.tallyObjects(view);
+        this.tellMoves(view);
+        this.tallyFetches(view);
     }
 
     private tell(tone: Event["tone"], text: string): Event {
@@ -158,7 +163,8 @@ export class Events {
 
         for (const leader of new Set(view.groups)) {
             const groups = view.groups.flatMap((id, group) => id === leader && before.groups[group] !== leader ? [`${group}`] : []);
-            if (groups.length > 0) this.tell(leader ? "good" : "fault", `${leader ?? "No replica"} leads group ${some(groups)}`);
+            const led = `${groups.length === 1 ? "group" : "groups"} ${some(groups)}`;
+            if (groups.length > 0) this.tell(leader ? "good" : "fault", `${leader ?? "No replica"} leads ${led}`);
         }
 
         if (view.above && before.above && view.above.id !== before.above.id) {
@@ -177,23 +183,37 @@ export class Events {
         return later.length === 0 || (growing.grewAt >= this.before && later.every(event => event.tone === "move"));
     }
 
-    private tallyObjects({ replicas, state }: View): void {
-        if (replicas.some(replica => replica.took > 0)) {
-            if (!this.isOpen(this.moves)) this.moves = { event: this.tell("move", ""), grewAt: 0, took: new Map() };
-            this.changedAt = this.moves!.grewAt = this.now;
+    /** A replica reports only its last move, so several moves at once can only be counted. */
+    private tellMoves({ replicas, state }: View): void {
+        const takers = replicas.filter(replica => replica.took > 0);
+        if (takers.length === 0) return;
+        const place = (id: string) => `${zoneName(parseInt(id), state.regions)} (${id})`;
+        const named = takers.flatMap(({ id, report }): Move[] =>
+            report?.last_move ? [{ ...report.last_move, to: id }] : []);
+        const isCounting = this.isOpen(this.moves) && this.moves!.grewAt >= this.before;
+        this.singleMovesAt = this.singleMovesAt.filter(at => this.now - at < tallyMs);
+        const areAllNamed = named.length === sum(takers.map(taker => taker.took));
+        if (!isCounting && areAllNamed && this.singleMovesAt.length + named.length <= maxSingleMoves) {
+            for (const { key, from, to } of named) {
+                this.singleMovesAt.push(this.now);
+                this.tell("move", `"${key}" moved from ${place(from)} to ${place(to)}`);
+            }
+
+            return;
         }
 
-        if (this.moves && this.isOpen(this.moves)) {
-            const { event, took } = this.moves;
-            add(took, replicas, "took");
-            const taker = replicas.find(replica => replica.took > 0 && replica.report?.last_move);
-            const last = this.moves.last = taker ? { ...taker.report!.last_move!, to: taker.id } : this.moves.last;
-            const place = (id: string) => `${zoneName(parseInt(id), state.regions)} (${id})`;
-            const least = replicas.some(replica => replica.countsSteals) ? "" : "At least ";
-            event.text = last && total(took) === 1 ? `"${last.key}" moved from ${place(last.from)} to ${place(last.to)}`
-                : `${least}${plural(total(took), "key")} moved to ${ranked(took, place)}${last ? `, including "${last.key}" from ${place(last.from)}` : ""}`;
-        }
+        if (!isCounting) this.moves = { event: this.tell("move", ""), grewAt: 0, took: new Map() };
+        const moves = this.moves!;
+        this.changedAt = moves.grewAt = this.now;
+        add(moves.took, takers, "took");
+        const first = moves.first ??= named.at(0);
+        const least = replicas.some(replica => replica.countsSteals) ? "" : "At least ";
+        const example = first ? `, including "${first.key}" from ${place(first.from)}` : "";
+        moves.event.text =
+            `${least}${plural(total(moves.took), "key")} moved to ${ranked(moves.took, place)}${example}`;
+    }
 
+    private tallyFetches({ replicas }: View): void {
         if (replicas.some(replica => replica.fetched > 0)) {
             if (!this.isOpen(this.fetches)) this.fetches = { event: this.tell("move", ""), grewAt: 0, fetched: new Map() };
             this.fetches!.grewAt = this.now;

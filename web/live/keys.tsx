@@ -1,7 +1,7 @@
 // Keys to read and set. What users stored is only ever the text of an element.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { command, explain, readOwner, Refusal } from "./api";
-import { clock, duration, plural } from "./text";
+import { command, explain, Refusal } from "./api";
+import { clock, duration, keyText, plural } from "./text";
 
 const maxRows = 8;
 const maxShown = 2000;
@@ -47,12 +47,12 @@ export function Keys({ hasOwners, readsLocally, refused }: { hasOwners: boolean;
     async function run(written?: string): Promise<Row> {
         const began = performance.now();
         try {
-            const answer = await command(key, written);
+            const reply = await command(key, written);
             const took = duration(performance.now() - began);
-            const shown = show(written === undefined ? answer : new TextEncoder().encode(written));
-            const owner = hasOwners ? await readOwner(key).catch(() => null) : null;
+            const shown = show(written === undefined ? reply.value : new TextEncoder().encode(written));
             const notes = [
-                `${written === undefined ? "read" : "set"} at ${clock(Date.now())} in ${took}`, shown.note, owner && `the owner was ${owner}`,
+                `${written === undefined ? "read" : "set"} at ${clock(Date.now())} in ${took}`, shown.note,
+                hasOwners && reply.decidedBy && `decided by ${reply.decidedBy}`,
                 written === undefined && readsLocally && "may be out of date, because paxi.read = any",
             ];
             return { key, value: shown.value, note: notes.filter(Boolean).join(" · ") };
@@ -103,7 +103,7 @@ export function Keys({ hasOwners, readsLocally, refused }: { hasOwners: boolean;
         </form>
         {isAsking && <EmptyValueQuestion name={key} answer={answer} />}
         <ul aria-live="polite">{rows.map(row => <li key={row.key}>
-            <button class="plain" onClick={() => setKey(row.key)}><bdi>{row.key === row.key.trim() ? row.key : `"${row.key}"`}</bdi></button>
+            <button class="plain" onClick={() => setKey(row.key)}><bdi>{keyText(row.key)}</bdi></button>
             {row.value && <pre tabIndex={0}>{row.value}</pre>}
             <small class={row.value === undefined ? "wrong" : "soft"}>{row.note}</small>
         </li>)}</ul>

@@ -55,7 +55,7 @@ function Deployment({ watch, view }: { watch: Watch; view: View }) {
         {view.deployments > 1 && <p class="notice lost" role="alert">
             Cluster ID mismatch: these replicas belong to {view.deployments} clusters, which share no data.
         </p>}
-        {!watch.isLost && <Verdict view={view} />}
+        {!watch.isLost && <Verdict view={view} refused={refused} />}
         <Summary view={view} samples={watch.samples} />
         <section class="map" aria-labelledby="map">
             <h2 id="map">Cluster</h2>
@@ -66,7 +66,8 @@ function Deployment({ watch, view }: { watch: Watch; view: View }) {
         <Details view={view} selected={selected} select={select} refused={refused} />
         <Charts view={view} samples={watch.samples} />
         <EventList events={watch.events.list} />
-        <KeyBrowser key={watch.tokens} regions={view.state.regions} changedAt={watch.events.changedAt} />
+        <KeyBrowser key={watch.tokens} regions={view.state.regions}
+            changedAt={watch.events.changedAt} resumedAt={watch.resumedAt} />
         <Keys hasOwners={view.order === "owners" || view.order === "groups"} readsLocally={view.state.local_reads} refused={refused} />
     </div>;
 }

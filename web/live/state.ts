@@ -10,6 +10,8 @@ export interface State {
     /** Missing until every replica has had time to report. */
     verdict?: {
         severity: "healthy" | "warning" | "critical"; title: string; cause: string; advice: string;
+        /** Whether the advice is to restore contact with voters, which an injected fault may prevent. */
+        advises_reconnecting: boolean;
         /** The further failures that the cluster survives, in the sentences of `paxi status`. */
         tolerance: string[];
         /** Whether some keys have no quorum among the replicas that respond. */

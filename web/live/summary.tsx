@@ -1,4 +1,5 @@
 // The few figures at the top.
+import { InjectedFaults, isContactBlocked } from "./faults";
 import { atMost, count, duration, none, percent, plural, tones } from "./text";
 import { sum, type View } from "./view";
 import type { Sample } from "./watch";
@@ -8,10 +9,16 @@ type Tile = [title: string, value: string, note: string, tone?: string];
 function orderOf({ order, leader, groups, replicas, above, state }: View): Tile {
     switch (order) {
         case "leader":
+            // Only a running replica shows whether the protocol has a leader at all.
+            if (!replicas.some(replica => replica.state === "running")) {
+                return ["Leader", none, "no replica is running"];
+            }
+
             return leader ? ["Leader", leader.id, `ballot ${leader.ballot}`] : ["Leader", "none", "writes need a leader", "wrong"];
         case "groups": {
             const led = groups.filter(Boolean).length;
-            return ["Groups", `${led} of ${groups.length}`, "have a leader", led < groups.length ? "wrong" : ""];
+            return ["Groups", `${led} of ${groups.length}`, `${led === 1 ? "has" : "have"} a leader`,
+                led < groups.length ? "wrong" : ""];
         }
         case "owners": {
             const owned = sum(replicas.map(replica => replica.owns));
@@ -29,11 +36,14 @@ function orderOf({ order, leader, groups, replicas, above, state }: View): Tile 
 
 const withCode = (text: string) => text.split("`").map((part, index) => index % 2 ? <code>{part}</code> : part);
 
-export function Verdict({ view: { state: { verdict } } }: { view: View }) {
+export function Verdict({ view, refused }: { view: View; refused(error: unknown): void }) {
+    const { verdict } = view.state;
+    const isInjected = verdict?.advises_reconnecting && isContactBlocked(view);
     return <p class="verdict" role="status" data-tone={verdict && tones[verdict.severity]}>
         {verdict ? <>
             <b class={tones[verdict.severity]}>{verdict.title}:</b> {verdict.cause}.{" "}
-            <strong>{withCode(verdict.advice)}</strong>
+            {!isInjected && <strong>{withCode(verdict.advice)}</strong>}
+            <InjectedFaults view={view} refused={refused} />
             {verdict.tolerance.map(line => <span key={line} class="tolerance">{withCode(line)}</span>)}
         </> : "Checking the replicas…"}
     </p>;

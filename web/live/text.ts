@@ -17,6 +17,9 @@ export const plural = (value: number, what: string) => `${count(value)} ${what}$
 export const percent = (share: number) => `${count(share * 100)} %`;
 export const clock = (ms: number) => new Date(ms).toTimeString().slice(0, 8);
 
+/** Quotes show the spaces around a key. A key that has its own quotes gets them too, so that no two look alike. */
+export const keyText = (key: string) => /^\s|\s$|^".*"$/s.test(key) ? `"${key}"` : key;
+
 export function duration(ms?: number | null): string {
     return ms == null ? none : ms >= 1000 ? `${twoDigits.format(ms / 1000)} s` : `${(ms >= 10 ? whole : twoDigits).format(ms)} ms`;
 }

@@ -30,6 +30,8 @@ export class Watch {
     readonly events = new Events();
     /** When the replica answered last. */
     seenAt = 0;
+    /** When the last pause ended. Keys that move during a pause cause no event. */
+    resumedAt = 0;
     /** Why a token is asked for. */
     denial?: string;
     /** Nothing is asked until there is another token. */
@@ -71,7 +73,9 @@ export class Watch {
         const began = performance.now();
         try {
             const state = await readState();
-            this.take(look(state, Date.now() - this.seenAt > pauseMs ? undefined : this.view));
+            const hasPaused = Date.now() - this.seenAt > pauseMs;
+            if (hasPaused && this.view) this.resumedAt = Date.now();
+            this.take(look(state, hasPaused ? undefined : this.view));
         } catch (error) {
             if (error instanceof Refusal && error.lacksRight) {
                 [this.denial, this.isLockedOut, this.view, this.failures] = [error.message, true, undefined, 0];

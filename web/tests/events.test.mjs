@@ -33,9 +33,18 @@ test("replicas that fail and return together are one event each time", () => ass
     told({ "1.1": { state: "unreachable" }, "2.1": { state: "unreachable" } }, {}),
     ["1 1.1, 2.1 are not responding", "2 1.1, 2.1 are responding again"]));
 
-test("a move names its key and both regions, and several moves name one of them", () => {
-    const move = key => ({ "1.1": { took: 1, report: { last_move: { key, from: "2.1" } } } });
+const move = (key, took = 1) => ({ "1.1": { took, report: { last_move: { key, from: "2.1" } } } });
+const moved = (at, key) => `${at} "${key}" moved from Ohio (2.1) to California (1.1)`;
 
-    assert.deepEqual(told(move("a"), {}), ['1 "a" moved from Ohio (2.1) to California (1.1)']);
-    assert.deepEqual(told(move("a"), move("b")), ['1 2 keys moved to California (1.1), including "b" from Ohio (2.1)']);
+test("each of a few moves names its key and both regions, however close they are", () => {
+    assert.deepEqual(told(move("a"), move("b")), [moved(1, "a"), moved(2, "b")]);
+    assert.deepEqual(told(move("a"), ...Array(6).fill({}), move("b")), [moved(1, "a"), moved(8, "b")]);
+});
+
+test("many moves are counted, and keep the first name", () => {
+    const counted = (at, count, key) =>
+        `${at} ${count} keys moved to California (1.1), including "${key}" from Ohio (2.1)`;
+
+    assert.deepEqual(told(move("a", 2), move("b"), {}, move("c")), [counted(1, 3, "a"), moved(4, "c")]);
+    assert.deepEqual(told(...[..."abcdefg"].map(key => move(key))).slice(4), [moved(5, "e"), counted(6, 2, "f")]);
 });

@@ -11,7 +11,7 @@ let browser;
 before(async () => browser = await launch());
 after(() => browser.close());
 
-const button = (page, name) => page.getByRole("button", { name, exact: true });
+const button = (within, name) => within.getByRole("button", { name, exact: true });
 const replica = (page, id, says = "") => page.getByRole("button", { name: new RegExp(`^Replica ${id}, ${says}`) });
 const event = (page, text) => page.locator(".events li", { hasText: text }).first().waitFor();
 const verdict = (page, text) => page.locator(".verdict", { hasText: text }).waitFor();
@@ -114,6 +114,36 @@ describe("three processes of paxos", options, () => {
         await list(page, "shortened");
 
         await row(page, "\\nx… (36 bytes)").waitFor();
+    });
+
+    test("keys that differ only in spaces or quotes look different", async () => {
+        const keys = ["trail", "trail ", '"trail "'];
+        for (const key of keys) await put(`${cluster.http[own]}/${encodeURIComponent(key)}`, "spaces");
+        await list(page, "");
+        await row(page, "spaces").first().waitFor();
+
+        assert.deepEqual(await row(page, "spaces").locator("th").allTextContents(),
+            ['""trail ""', "trail", '"trail "']);
+    });
+
+    test("a list that was read before the tab was hidden gets a notice", async () => {
+        const hide = value => page.evaluate(value => {
+            Object.defineProperty(document, "hidden", { value, configurable: true });
+            document.dispatchEvent(new Event("visibilitychange"));
+        }, value);
+        const notice = page.locator(".browser > p", { hasText: "List the keys again" });
+        await eventually(async () => {
+            await list(page, "trail");
+            await page.getByText("Page 1: 2 keys").waitFor();
+            assert.equal(await notice.count(), 0);
+        });
+
+        await hide(true);
+        // Longer than the pause after which the page no longer compares two states.
+        await setTimeout(7000);
+        await hide(false);
+
+        await notice.waitFor();
     });
 
     test("a full store shows in the verdict, the quota and the failed requests until a key is deleted", async () => {
@@ -221,6 +251,18 @@ describe("three processes of paxos", options, () => {
         await page.locator(".faults [role=status]:empty").waitFor({ state: "attached" });
     });
 
+    test("the result of a fault disappears when somebody else heals it", async () => {
+        await page.locator(".faults select").selectOption("300");
+        await button(page, "Slow by 100 ms").click();
+        await result(page, "for 300 s");
+        await verdict(page, "Injected and still active: the faults of 2 links.");
+
+        await Promise.all(ids.map(id => fetch(`${cluster.http[id]}/partition?heal=all`, { method: "POST" })));
+
+        await page.locator(".faults [role=status]:empty").waitFor({ state: "attached" });
+        await page.locator(".injected").waitFor({ state: "detached" });
+    });
+
     test("after a SIGKILL of the leader the page shows the new one", async () => {
         // On a busy machine, there may have been an election since the start.
         await eventually(async () => {
@@ -245,7 +287,7 @@ describe("three processes of paxos", options, () => {
     test("with two replicas down there is no quorum", async () => {
         await cluster.kill(processes[other]);
 
-        await verdict(page, /No quorum: 1 of 3 .* Restart/);
+        await verdict(page, /No quorum: 1 of 3 voters is running .* Restart/);
         await list(page, "list/");
         await row(page, "may be out of date").first().waitFor();
         await picture(page, "no-quorum");
@@ -266,6 +308,22 @@ describe("three processes of paxos", options, () => {
         await page.getByRole("alert").getByText(`Replica ${own}, which serves this page, is not responding`).waitFor();
         assert.equal(await page.locator(".verdict").count(), 0);
     });
+});
+
+test("before the bootstrap, the page says how to create the cluster", options, async context => {
+    const cluster = await configure(["1.1"], "algorithm = wpaxos");
+    context.after(() => cluster.stop());
+    // It is not ready before the bootstrap.
+    cluster.start(["server", "--id", "1.1"]).catch(() => {});
+    await eventually(() => fetch(`${cluster.http["1.1"]}/status`));
+    const { page } = await open(browser, cluster.http["1.1"], laptop);
+    context.after(() => page.close());
+
+    await verdict(page, /Waiting for a cluster: 1\.1 has no data\. .* run paxi bootstrap once/);
+    await page.getByText("no replica is running").waitFor();
+    await picture(page, "bootstrap");
+    await cluster.bootstrap();
+    await verdict(page, "Healthy: 1 of 1 voter is running");
 });
 
 test("with access control it asks for a token, keeps it for the tab, and gets no more than its rights", options, async context => {
@@ -308,6 +366,8 @@ test("a region that is cut off shows no stale owner, and both sides list the key
     await inside.locator(".faults select").selectOption("300");
     await button(inside, "Cut off California").click();
     await verdict(inside, /Network partition: 1\.1 is running, but cut off from other voters\. 2 of 3 voters are running and connected; keys/);
+    await verdict(inside, /Injected and still active: the faults of 2 links.*Remaining fault tolerance: none/);
+    assert.doesNotMatch(await inside.locator(".verdict").textContent(), /Check the network/);
     await put(`${cluster.http["3.1"]}/account`, "90");
 
     await event(inside, /"account" moved from California \(1\.1\) to/);
@@ -321,9 +381,12 @@ test("a region that is cut off shows no stale owner, and both sides list the key
     assert.deepEqual(await row(outside, "may be out of date").locator("th").allTextContents(), ["m/local"]);
     assert.equal(await row(outside).count(), 3);
 
-    await button(inside, "Heal all").click();
-    await result(inside, "Heal all: ended the faults of 2 links");
+    await inside.locator('[data-link="1.1–2.1"]').dispatchEvent("click");
+    await button(inside, "Heal").click();
+    await result(inside, "Heal: ended the fault of 1 link. Select Heal all to end the fault of 1 link elsewhere");
+    await button(inside.locator(".verdict"), "Heal all").click();
     await verdict(inside, "Healthy");
+    await inside.locator(".faults [role=status]:empty").waitFor({ state: "attached" });
     await outside.getByText("The cluster has changed since this list was read").waitFor();
 
     // The old owner may not have heard of its loss yet, and then the sum is only an upper bound.
@@ -351,6 +414,15 @@ test("with wpaxos it lists owners, rules and locks, and a table of nine replicas
     await row(page, /east\/session.*zone 2.*east\/ \(zones = \[2\], fz = 0\)900 s granted/).waitFor();
     await row(page, /nightly.*default .*600 s.*held by ada/).waitFor();
     await picture(page, "wpaxos");
+
+    // The page must not ask its own replica, whose knowledge of an owner can be out of date.
+    await page.route("**/owner?*", route => route.fulfill({ json: { owner: "1.1" } }));
+    await page.getByLabel("Key", { exact: true }).fill("east/session");
+    await button(page, "Read").click();
+    await page.getByText(/read at .* 4 bytes$/).waitFor();
+    await page.getByLabel("Value", { exact: true }).fill("closed");
+    await button(page, "Set").click();
+    await page.getByText(/set at .* decided by 2\.1$/).waitFor();
 
     const drop = (to, seconds) => fetch(`${cluster.http["3.1"]}/drop?id=${to}&t=${seconds}`, { method: "POST" });
     await drop("1.1", 600);

@@ -26,6 +26,7 @@ internal sealed class HealthSummary(ReplicaAccess access, Config settings)
         json.WriteString("title", verdict.Title);
         json.WriteString("cause", verdict.Cause);
         json.WriteString("advice", verdict.Advice);
+        json.WriteBoolean("advises_reconnecting", verdict.AdvisesReconnecting);
         json.WritePropertyName("tolerance");
         JsonSerializer.Serialize(json, new ClusterTolerance(status, quorum, settings).Lines());
         json.WriteBoolean("lacks_quorum", quorum is { HasQuorum: false, IsSplit: false });
