@@ -11,7 +11,7 @@ using Xunit.Sdk;
 namespace Paxi.TestKit;
 
 /// <summary>
-/// The base class for xunit tests of a cluster, and of actors that use one. It is Akka's TestKit in a deterministic
+/// The base class for xunit tests of a cluster, and of code that uses one. It is Akka's TestKit in a deterministic
 /// simulation: the cluster and the actors of <c>Sys</c> run whenever the test waits, as in <c>ExpectMsg</c> or an
 /// awaited <c>Ask</c>, and timeouts are virtual time. A violated invariant, a logged error or a history that is not
 /// linearizable fails the test. While real work is pending, such as <c>Task.Delay</c> or <c>Task.Run</c>, virtual time
@@ -212,11 +212,12 @@ public abstract class ClusterSpec : VirtualTimeTestKit
     private void CheckActorsAndStates()
     {
         // These checks take virtual time, in which the test no longer answers its actors.
-        var application = SimulatedSystem.Of(Sys);
-        AllowErrors(error => error.System == application.Name);
-        AwaitingActors.ThrowIfStuck(application, TestContext.Pacer, TestContext.Waits.DefaultDeadline);
+        var actors = SimulatedSystem.Of(Sys);
+        List<SimulatedSystem> application = [actors, .. _cluster?.Processes.Select(static one => one.System) ?? []];
+        AllowErrors(error => application.Exists(system => system.Name == error.System));
+        AwaitingActors.ThrowIfStuck(actors, TestContext.Pacer, TestContext.Waits.DefaultDeadline);
         TestContext.Pacer.Stop();
-        application.Pause();
+        application.ForEach(static system => system.Pause());
         _cluster?.CheckCaughtUp(CatchUpTimeout);
     }
 

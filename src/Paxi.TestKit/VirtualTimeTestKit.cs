@@ -52,6 +52,9 @@ public abstract class VirtualTimeTestKit : Akka.TestKit.Xunit2.TestKit
     /// <summary>The virtual time since the start of the test.</summary>
     public new TimeSpan Now => World.Now;
 
+    /// <summary>Virtual time for the test and the actors of <c>Sys</c>, as in <c>Task.Delay</c>.</summary>
+    public TimeProvider TimeProvider => SimulatedSystem.Of(Sys).TimeProvider;
+
     /// <summary>The virtual time that is left in the innermost <c>Within</c> block.</summary>
     /// <exception cref="InvalidOperationException">There is no such block.</exception>
     public new TimeSpan Remaining => _deadlines.Remaining

@@ -16,7 +16,7 @@ public sealed partial class PaxiClient
                 return store;
             }
 
-            store = new StoreClient(SendAsync, MachineTime.Instance);
+            store = new StoreClient(SendAsync, _runtime);
             return Interlocked.CompareExchange(ref _store, store, null) ?? store;
         }
     }

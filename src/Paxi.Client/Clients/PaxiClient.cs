@@ -10,6 +10,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Scheduling;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Clients;
@@ -37,10 +38,12 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     };
 
     private readonly ClientIntake _intake;
+    private readonly ClientRuntime _runtime;
     private readonly ActorSystem? _ownSystem;
 
     /// <param name="client">
-    /// A <see cref="ClientActor"/> in this process. Its actor system may be real or simulated.
+    /// A <see cref="ClientActor"/> in this process. With the actor of a simulated cluster, the client runs on
+    /// virtual time.
     /// </param>
     /// <exception cref="ArgumentException">The actor is in another process.</exception>
     public PaxiClient(IActorRef client)
@@ -63,6 +66,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         }
 
         Actor = client;
+        _runtime = ClientRuntime.Of(client);
         _ownSystem = ownSystem;
         if (isLive)
         {
@@ -230,7 +234,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             return Task.FromResult(Replies.Failed(Replies.CancelledUnsent, FailureKind.Cancelled));
         }
 
-        if (ExpiringWrite.Of(command, SecureRandom.Instance) is { } write)
+        if (ExpiringWrite.Of(command, _runtime.Random) is { } write)
         {
             return SendStepsAsync(write, span, cancellation);
         }
@@ -248,17 +252,15 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             return Task.FromResult(Replies.Unsendable(command, fault));
         }
 
-        _intake.Add(pending);
+        var reply = _runtime.Submit(_intake, pending, completion.Task);
         if (BlockingCall.IsActive)
         {
             using var registration = cancellation.UnsafeRegister(Cancel, (Actor, pending));
-            BlockingCall.Wait(completion.Task, Timeout.InfiniteTimeSpan);
-            return completion.Task;
+            BlockingCall.Wait(reply, Timeout.InfiniteTimeSpan);
+            return reply;
         }
 
-        return cancellation.CanBeCanceled
-            ? WithCancellationAsync(pending, completion.Task, cancellation)
-            : completion.Task;
+        return cancellation.CanBeCanceled ? WithCancellationAsync(pending, reply, cancellation) : reply;
     }
 
     private static ActorSystem StartSystem(PaxiSettings settings, Config config, ILoggerFactory? loggers)

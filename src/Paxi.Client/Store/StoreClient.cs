@@ -14,13 +14,18 @@ internal sealed class StoreClient : StoreClientBase
     private int _runningDeletes;
 
     public StoreClient(Func<Command, CancellationToken, Task<Reply>> send, TimeProvider time)
-        : base(time)
+        : this(send, new ClientRuntime(time))
+    {
+    }
+
+    public StoreClient(Func<Command, CancellationToken, Task<Reply>> send, ClientRuntime runtime)
+        : base(runtime)
     {
         _send = send;
         Watches = new WatchManager(this);
         Leases = new LeaseManager(this);
         KeyLeases = new SingleKeyLeases(this, Leases, send);
-        Waiters = new LocalWaiters(time);
+        Waiters = new LocalWaiters(runtime);
         Ranges = new RangeReader(this, send);
     }
 
@@ -102,7 +107,7 @@ internal sealed class StoreClient : StoreClientBase
 
     public async Task CompactAsync(long revision, CancellationToken cancellation)
     {
-        await Task.Delay(Compact.Grace, Time, cancellation).ConfigureAwait(false);
+        await Runtime.DelayAsync(Compact.Grace, cancellation).ConfigureAwait(false);
         await DoAsync<StoreResult>(new Compact(revision), cancellation).ConfigureAwait(false);
     }
 

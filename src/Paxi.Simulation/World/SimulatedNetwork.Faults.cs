@@ -5,6 +5,8 @@ namespace Paxi.TestKit.World;
 /// <content>Lets fault plans and tests partition the network, and hold, deliver or drop messages.</content>
 public sealed partial class SimulatedNetwork
 {
+    private readonly HashSet<int> _isolatedZones = [];
+
     /// <summary>All links, in the order of the endpoints.</summary>
     public IEnumerable<SimulatedLink> Links
     {
@@ -91,6 +93,25 @@ public sealed partial class SimulatedNetwork
     }
 
     /// <summary>
+    /// Cuts the replicas, clients and processes of a zone off from all other zones until <see cref="Heal"/>. It also
+    /// applies to those that are started later.
+    /// </summary>
+    /// <exception cref="ArgumentException">The zone has no endpoint.</exception>
+    public void IsolateZone(int zone)
+    {
+        string[] side = [.. _endpoints.Where(endpoint => endpoint.Zone == zone).Select(static one => one.Name)];
+        if (side.Length == 0)
+        {
+            var zones = _endpoints.Select(static endpoint => endpoint.Zone).Distinct().Order();
+            throw new ArgumentException(
+                $"there is no zone {zone}; the zones are {string.Join(", ", zones)}", nameof(zone));
+        }
+
+        _isolatedZones.Add(zone);
+        Partition(side);
+    }
+
+    /// <summary>
     /// Partitions the named endpoints into groups that cannot reach each other. Endpoints that are not named, such as
     /// clients, still reach everyone.
     /// </summary>
@@ -134,6 +155,7 @@ public sealed partial class SimulatedNetwork
     public void Heal()
     {
         World.Record("heal", "network");
+        _isolatedZones.Clear();
         foreach (var link in Links)
         {
             link.Heal();
@@ -144,6 +166,18 @@ public sealed partial class SimulatedNetwork
     {
         World.Record("cut-link", link.Name);
         link.IsCut = true;
+    }
+
+    private void CutLinksOfIsolatedZones(NetworkEndpoint added)
+    {
+        foreach (var other in _endpoints)
+        {
+            if (other.Zone != added.Zone && _isolatedZones.Overlaps([other.Zone, added.Zone]))
+            {
+                Cut(Link(added, other));
+                Cut(Link(other, added));
+            }
+        }
     }
 
     private bool[] Side(IReadOnlyCollection<string> names)

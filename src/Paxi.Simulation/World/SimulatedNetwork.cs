@@ -160,6 +160,7 @@ public sealed partial class SimulatedNetwork
             Grow();
         }
 
+        CutLinksOfIsolatedZones(endpoint);
         return endpoint;
     }
 

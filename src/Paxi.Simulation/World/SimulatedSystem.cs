@@ -54,6 +54,9 @@ public sealed class SimulatedSystem
     /// <summary>The monotonic time that this system's actors read.</summary>
     public TimeSpan MonotonicNow => TimeSpan.FromTicks(Clock.Monotonic(World.NowTicks));
 
+    /// <summary>The clock and the timers of this system, for code that is not an actor.</summary>
+    internal TimeProvider TimeProvider => field ??= new SimulatedTimeProvider(this);
+
     /// <summary>Sees each message before it enters a mailbox of this system, and may replace its sender.</summary>
     internal Func<IActorRef, Envelope, Envelope>? Intercept { get; set; }
 
@@ -157,6 +160,11 @@ public sealed class SimulatedSystem
         World.Record("step-clock", Name, by.Ticks);
         Clock.Step(by.Ticks);
     }
+
+    /// <summary>Runs code of this system in a step of its own, without letting time pass.</summary>
+    /// <param name="context">The synchronization context of that code.</param>
+    internal void Post(Action action, SynchronizationContext? context = null) =>
+        World.ScheduleOnce(TimeSpan.Zero, () => AmbientContext.Run(context, action), this);
 
     /// <summary>Kills the system without a trace record or an event.</summary>
     internal void Forget()

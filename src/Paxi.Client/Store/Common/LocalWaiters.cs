@@ -5,7 +5,7 @@ namespace Paxi.Actors.Store;
 /// an earlier one still waits, so only the earliest reads and watches the store. Otherwise each read of changes would
 /// carry a range for every waiter.
 /// </summary>
-internal sealed class LocalWaiters(TimeProvider time)
+internal sealed class LocalWaiters(ClientRuntime runtime)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, SortedSet<Waiter>> _byName = [];
@@ -22,7 +22,7 @@ internal sealed class LocalWaiters(TimeProvider time)
                 _byName[name] = waiters = new SortedSet<Waiter>(Waiter.ByPosition);
             }
 
-            var waiter = new Waiter(this, name, (createRevision, _arrivals++), new Signal(time));
+            var waiter = new Waiter(this, name, (createRevision, _arrivals++), new Signal(runtime));
             waiters.Add(waiter);
             waiters.Min!.Wake();
             return waiter;

@@ -43,6 +43,20 @@ internal static class LossSignals
         SpinWait.SpinUntil(() => all.TrueForAll(static source => source.IsCancellationRequested));
     }
 
+    /// <summary>Runs the callbacks of one token before it returns, and never throws.</summary>
+    public static void CancelOnThisThread(CancellationTokenSource source)
+    {
+        try
+        {
+            source.Cancel();
+        }
+        catch (AggregateException fault)
+        {
+            // As with CancelAsync, a callback's exception surfaces in TaskScheduler.UnobservedTaskException.
+            _ = Task.FromException(fault);
+        }
+    }
+
     private static bool TryStartThread(ConcurrentQueue<CancellationTokenSource> queue)
     {
         if (Interlocked.Increment(ref s_threads) > MaxThreads)
@@ -59,15 +73,7 @@ internal static class LossSignals
     {
         while (queue.TryDequeue(out var source))
         {
-            try
-            {
-                source.Cancel();
-            }
-            catch (AggregateException fault)
-            {
-                // As with CancelAsync, a callback's exception surfaces in TaskScheduler.UnobservedTaskException.
-                _ = Task.FromException(fault);
-            }
+            CancelOnThisThread(source);
         }
 
         Interlocked.Decrement(ref s_threads);

@@ -21,7 +21,7 @@ internal static class OptimisticUpdate
 
         // One transaction reads all keys at one instant, so an update that writes nothing needs no commit.
         var read = new Conditional([], [.. distinct.Select(static key => new Scan(KeyRange.Of(key)))], []);
-        var backoff = new Backoff(MaxBackoff, Random.Shared);
+        var backoff = new Backoff(MaxBackoff, store.Runtime.Random);
         var start = store.Now;
         for (var conflicts = 0; ; conflicts++)
         {

@@ -3,9 +3,9 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>Wakes one waiter. If it is set while there is no waiter, the next wait ends immediately.</summary>
-internal sealed class Signal(TimeProvider time)
+internal sealed class Signal(ClientRuntime runtime)
 {
-    private TaskCompletionSource _set = New();
+    private TaskCompletionSource _set = runtime.NewSource();
 
     public void Set() => Volatile.Read(ref _set).TrySetResult();
 
@@ -26,7 +26,7 @@ internal sealed class Signal(TimeProvider time)
         }
         else
         {
-            await set.WaitAsync(longest, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await runtime.WaitAsync(set, longest, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (!set.IsCompleted)
@@ -34,9 +34,7 @@ internal sealed class Signal(TimeProvider time)
             return false;
         }
 
-        Interlocked.Exchange(ref _set, New());
+        Interlocked.Exchange(ref _set, runtime.NewSource());
         return true;
     }
-
-    private static TaskCompletionSource New() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

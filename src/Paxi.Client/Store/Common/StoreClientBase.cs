@@ -8,17 +8,19 @@ namespace Paxi.Actors.Store;
 /// Sends store commands, retries them, and turns failures into exceptions. Watches, leases and scans are built on it.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing to release.")]
-internal abstract class StoreClientBase(TimeProvider time)
+internal abstract class StoreClientBase(ClientRuntime runtime)
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
     private readonly CancellationTokenSource _closed = new();
-    private readonly long _origin = time.GetTimestamp();
+    private readonly long _origin = runtime.Time.GetTimestamp();
     private volatile bool _hasTotalOrder;
     private volatile bool _hasKeyLogs;
 
-    public TimeProvider Time => time;
+    public ClientRuntime Runtime => runtime;
+
+    public TimeProvider Time => runtime.Time;
 
     /// <summary>Cancelled when the client stops or is disposed of.</summary>
     public CancellationToken Closed => _closed.Token;
@@ -28,10 +30,6 @@ internal abstract class StoreClientBase(TimeProvider time)
 
     /// <summary>Whether a reply has had a revision. A replica that has none is then only behind.</summary>
     protected abstract bool HasSeenRevisions { get; }
-
-    /// <summary>Runs a loop that serves many callers, outside the trace of the one that happens to start it.</summary>
-    public static void Detach(Func<Task> loop) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static loop => _ = loop(), loop, preferLocal: false);
 
     /// <summary>Whether a scan cannot be served now. A watch then decides itself when to scan again.</summary>
     public static bool IsRefusedScan(StoreCommand command, Reply reply) =>
@@ -72,7 +70,7 @@ internal abstract class StoreClientBase(TimeProvider time)
     }
 
     /// <summary>Makes watches and waits throw from now on.</summary>
-    public virtual void Close() => _ = _closed.CancelAsync();
+    public virtual void Close() => runtime.Cancel(_closed);
 
     /// <exception cref="PaxiFailedException">The client is closed.</exception>
     public void ThrowIfEnded(CancellationToken cancellation)
@@ -163,7 +161,7 @@ internal abstract class StoreClientBase(TimeProvider time)
 
     public async Task SleepAsync(TimeSpan duration, CancellationToken cancellation)
     {
-        var delay = Task.Delay(duration, Time, cancellation);
+        var delay = runtime.DelayAsync(duration, cancellation);
         if (BlockingCall.IsActive)
         {
             // The timer fires on the thread pool.

@@ -165,7 +165,7 @@ internal sealed class KeyLockClient
         {
             if (step.Posted is not null)
             {
-                StoreClient.Detach(() => PostAsync(step));
+                Store.Runtime.Detach(() => PostAsync(step));
                 continue;
             }
 
@@ -237,8 +237,9 @@ internal sealed class KeyLockClient
         string name, LockOptions options, LockWait wait, CancellationToken cancellation)
     {
         var view = ViewOf(name);
+        var id = LeaseManager.NewId(Store.Runtime.Random);
         var acquisition = new LockAcquisition(
-            view, LeaseManager.NewId(), options.TimeToLive, Encoding.UTF8.GetBytes(options.Value), wait);
+            view, id, options.TimeToLive, Encoding.UTF8.GetBytes(options.Value), wait);
         HeldKeyLock? held = null;
         try
         {

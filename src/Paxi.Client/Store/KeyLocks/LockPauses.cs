@@ -14,7 +14,7 @@ internal sealed class LockPauses(StoreClient store) : IDisposable
 
     private static readonly WatchOptions Options = new() { IsBestEffort = true };
 
-    private readonly Signal _released = new(store.Time);
+    private readonly Signal _released = new(store.Runtime);
 
     /// <summary>Null unless the last pause awaited a lock.</summary>
     private CancellationTokenSource? _watching;
@@ -36,7 +36,7 @@ internal sealed class LockPauses(StoreClient store) : IDisposable
         {
             _watching = new CancellationTokenSource();
             var stopped = _watching.Token;
-            StoreClient.Detach(() => WatchAsync(keys, stopped));
+            store.Runtime.Detach(() => WatchAsync(keys, stopped));
         }
 
         var isWatched = Volatile.Read(ref _activeWatches) > 0;

@@ -26,7 +26,7 @@ internal sealed class HeldLease(StoreClientBase store, LeaseRenewer renewer, Lea
     public void Detach()
     {
         renewer.Release(state);
-        _ = state.Lost.CancelAsync();
+        store.Runtime.Cancel(state.Lost);
     }
 
     public ValueTask DisposeAsync()

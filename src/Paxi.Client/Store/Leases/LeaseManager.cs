@@ -1,4 +1,4 @@
-using System.Security.Cryptography;
+using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
@@ -11,15 +11,16 @@ internal sealed class LeaseManager(StoreClientBase store)
     /// The client chooses lease IDs, because a store that was restored from a backup would reuse its own, and two
     /// holders would then renew one lease. Another user could also predict the store's IDs.
     /// </summary>
-    public static long NewId()
+    /// <param name="random">That of the client's runtime, or null for <see cref="SecureRandom"/>.</param>
+    public static long NewId(Random? random = null)
     {
         // A restore would take the keys of a lease with such an ID for locks.
-        var id = Math.Max(1, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
+        var id = Math.Max(1, (random ?? SecureRandom.Instance).NextInt64());
         return LockWrites.IsLockLease(id) ? id ^ (1L << 62) : id;
     }
 
     /// <summary>An ID with which a full store grants the lease from its reserve for locks.</summary>
-    public static long NewLockId() => LockWrites.LeaseId(NewId());
+    public static long NewLockId(Random? random = null) => LockWrites.LeaseId(NewId(random));
 
     public async Task<HeldLease> GrantAsync(GrantLease grant, CancellationToken cancellation)
     {

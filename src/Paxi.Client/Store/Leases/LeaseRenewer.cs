@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
@@ -9,7 +8,6 @@ namespace Paxi.Actors.Store;
 /// thread while there are leases. A starved thread pool stops renewals, and must not also keep the holder from learning
 /// of the loss.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "An event whose handle nobody asks for holds nothing to release.")]
 internal sealed class LeaseRenewer(StoreClientBase store)
 {
     /// <summary>Limits each wait, because timers stop while the machine is suspended.</summary>
@@ -19,9 +17,10 @@ internal sealed class LeaseRenewer(StoreClientBase store)
 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<long, HashSet<LeaseState>> _due = [];
-    private readonly ManualResetEventSlim _wakeUp = new(false, spinCount: 0);
+
+    /// <summary>Wakes the loop; null while none runs.</summary>
+    private Action? _wakeUp;
     private long _wakesAt;
-    private bool _isRunning;
 
     /// <param name="sentAt">When the grant or the last renewal was sent.</param>
     public void Add(LeaseState lease, long sentAt)
@@ -76,8 +75,8 @@ internal sealed class LeaseRenewer(StoreClientBase store)
     }
 
     /// <summary>Called outside the lock, because callbacks may dispose of leases.</summary>
-    private static void SignalLoss(List<LeaseState> lost) =>
-        LossSignals.Cancel(lost.SelectMany(static lease => new[] { lease.Lost, lease.LostUnreleased }));
+    private void SignalLoss(List<LeaseState> lost) =>
+        store.Runtime.SignalLoss(lost.SelectMany(static lease => new[] { lease.Lost, lease.LostUnreleased }));
 
     private void End(LeaseState lease)
     {
@@ -85,7 +84,7 @@ internal sealed class LeaseRenewer(StoreClientBase store)
         Unschedule(lease);
         if (_due.Count == 0)
         {
-            _wakeUp.Set();
+            _wakeUp?.Invoke();
         }
     }
 
@@ -106,14 +105,13 @@ internal sealed class LeaseRenewer(StoreClientBase store)
 
         leases.Add(lease);
         lease.DueAt = time;
-        if (!_isRunning)
+        if (_wakeUp is null)
         {
-            _isRunning = true;
-            new Thread(Run) { IsBackground = true, Name = "paxi leases" }.UnsafeStart();
+            _wakeUp = store.Runtime.StartLoop("paxi leases", ProcessDue);
         }
         else if (time < _wakesAt)
         {
-            _wakeUp.Set();
+            _wakeUp();
         }
     }
 
@@ -125,34 +123,24 @@ internal sealed class LeaseRenewer(StoreClientBase store)
         }
     }
 
-    private void Run()
+    /// <returns>How long the loop may wait; null if no lease is left.</returns>
+    private TimeSpan? ProcessDue()
     {
         var (renew, lost) = (new List<LeaseState>(), new List<LeaseState>());
-        while (true)
+        var next = CollectDue(renew, lost);
+        SignalLoss(lost);
+        if (next is not { } wakesAt)
         {
-            var next = CollectDue(renew, lost);
-            SignalLoss(lost);
-            lost.Clear();
-            if (next is not { } wakesAt)
-            {
-                return;
-            }
-
-            foreach (var batch in renew.Where(static lease => lease.Key is null).Chunk(RenewLeases.MaxIds)
-                .Concat(renew.Where(static lease => lease.Key is not null).Chunk(1)))
-            {
-                _ = RenewAsync(batch);
-            }
-
-            renew.Clear();
-            var wait = TimeSpan.FromTicks(Math.Clamp(wakesAt - store.Now, TimeSpan.TicksPerMillisecond, MaxWait));
-
-            // The timer follows the client's clock, which may run faster than that of the wait, but it needs the thread
-            // pool.
-            using var timer = store.Time.CreateTimer(
-                static wakeUp => ((ManualResetEventSlim)wakeUp!).Set(), _wakeUp, wait, Timeout.InfiniteTimeSpan);
-            _wakeUp.Wait(wait);
+            return null;
         }
+
+        foreach (var batch in renew.Where(static lease => lease.Key is null).Chunk(RenewLeases.MaxIds)
+            .Concat(renew.Where(static lease => lease.Key is not null).Chunk(1)))
+        {
+            _ = RenewAsync(batch);
+        }
+
+        return TimeSpan.FromTicks(Math.Clamp(wakesAt - store.Now, TimeSpan.TicksPerMillisecond, MaxWait));
     }
 
     /// <returns>When the next lease is due; null if none is left.</returns>
@@ -160,7 +148,6 @@ internal sealed class LeaseRenewer(StoreClientBase store)
     {
         lock (_gate)
         {
-            _wakeUp.Reset();
             var now = store.Now;
             while (_due.Count > 0 && _due.First() is var (time, leases) && time <= now)
             {
@@ -180,8 +167,13 @@ internal sealed class LeaseRenewer(StoreClientBase store)
                 }
             }
 
-            _isRunning = _due.Count > 0;
-            return _isRunning ? _wakesAt = _due.First().Key : null;
+            if (_due.Count == 0)
+            {
+                _wakeUp = null;
+                return null;
+            }
+
+            return _wakesAt = _due.First().Key;
         }
     }
 

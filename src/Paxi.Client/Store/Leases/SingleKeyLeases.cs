@@ -25,7 +25,7 @@ internal sealed class SingleKeyLeases(
         {
             if (!_hasKeyLogs)
             {
-                var grant = new GrantLease(timeToLive) { Id = LeaseManager.NewId() };
+                var grant = new GrantLease(timeToLive) { Id = LeaseManager.NewId(store.Runtime.Random) };
                 return await leases.GrantAsync(grant, cancellation).ConfigureAwait(false);
             }
         }
@@ -43,7 +43,7 @@ internal sealed class SingleKeyLeases(
         Binding binding;
         do
         {
-            binding = new Binding(KeyLeases.NewId(timeToLive, LeaseManager.NewId()));
+            binding = new Binding(KeyLeases.NewId(timeToLive, LeaseManager.NewId(store.Runtime.Random)));
         }
         while (!_held.TryAdd(binding.Id, binding));
 

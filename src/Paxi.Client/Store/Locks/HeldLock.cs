@@ -137,8 +137,10 @@ internal sealed class HeldLock : IClientLock
         HeldLock? held = null;
         try
         {
+            await store.Runtime.WaitAsync(enqueuing, Timeout.InfiniteTimeSpan, ended.Token).ConfigureAwait(false);
+
             // The write may have been lost, or may have overtaken the grant. It is idempotent, so it can be sent again.
-            var position = await enqueuing.WaitAsync(ended.Token).ConfigureAwait(false)
+            var position = await enqueuing.ConfigureAwait(false)
                 is { Outcome: Outcome.Done, Store: ConditionalResult enqueued }
                 ? LockKeys.PositionAfter(enqueued)
                 : (await lockKeys.EnqueueAsync(lease.Id, value, isShared: false, ended.Token).ConfigureAwait(false))
@@ -154,7 +156,7 @@ internal sealed class HeldLock : IClientLock
             if (position.IsFirst)
             {
                 held = new HeldLock(store, name, lease, position.Own);
-                StoreClient.Detach(() => held.WatchForLossAsync(lockKeys, position.Revision));
+                store.Runtime.Detach(() => held.WatchForLossAsync(lockKeys, position.Revision));
             }
 
             return held;
@@ -181,8 +183,10 @@ internal sealed class HeldLock : IClientLock
         StoreClient store, LockKeys lockKeys, TimeSpan timeToLive, byte[] value, bool waits,
         CancellationToken cancellation)
     {
+        var id = LeaseManager.NewLockId(store.Runtime.Random);
+
         // A blocking call cannot send a command before it has the reply to the previous one.
-        var grant = new GrantLease(timeToLive) { Id = LeaseManager.NewLockId(), IsFollowed = !BlockingCall.IsActive };
+        var grant = new GrantLease(timeToLive) { Id = id, IsFollowed = !BlockingCall.IsActive };
         var granting = store.Leases.GrantAsync(grant with { LeaseScope = lockKeys.LeaseScope }, cancellation);
         var enqueuing = granting is { IsCompleted: true, IsCompletedSuccessfully: false }
             ? null

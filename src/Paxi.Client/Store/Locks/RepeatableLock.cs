@@ -30,7 +30,8 @@ internal sealed class RepeatableLock(StoreClient store, string name, long id, Lo
     private async Task<LockHandle?> AttemptAsync(bool waits, CancellationToken cancellation)
     {
         store.ThrowIfEnded(cancellation);
-        var grant = new GrantLease(options.TimeToLive) { Id = LeaseManager.NewLockId(), LeaseScope = _keys.LeaseScope };
+        var leaseId = LeaseManager.NewLockId(store.Runtime.Random);
+        var grant = new GrantLease(options.TimeToLive) { Id = leaseId, LeaseScope = _keys.LeaseScope };
         var lease = await store.Leases.GrantAsync(grant, cancellation).ConfigureAwait(false);
         try
         {

@@ -64,7 +64,8 @@ internal sealed class MirrorWatch : IAsyncDisposable
         if (_hasStarted && !next.IsCompleted)
         {
             Task woken = _check.Scanning is { } scanning ? Task.WhenAny(next, scanning) : next;
-            await woken.WaitAsync(MaxSilence, _store.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _store.Runtime.WaitAsync(woken, MaxSilence, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _isStale |= !woken.IsCompleted;
         }
 

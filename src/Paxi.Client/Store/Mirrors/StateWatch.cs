@@ -72,7 +72,7 @@ internal static class StateWatch
         CancellationToken cancellation)
     {
         ScanResult page;
-        await store.Watches.Bounds.Reads.WaitAsync(cancellation).ConfigureAwait(false);
+        await store.Runtime.EnterAsync(store.Watches.Bounds.Reads, cancellation).ConfigureAwait(false);
         try
         {
             page = await store.DoWithRetriesAsync<ScanResult>(scan with { Limit = reservation.Limit }, cancellation)

@@ -124,7 +124,8 @@ internal sealed class PerKeyWatchReader(
     private async Task<Reply?> TrySendAsync(StoreCommand command, CancellationToken cancellation)
     {
         var reads = BlockingCall.IsActive ? null : ReadSlots;
-        await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        await (reads is null ? Task.CompletedTask : Store.Runtime.EnterAsync(reads, cancellation))
+            .ConfigureAwait(false);
         try
         {
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Store.Closed);

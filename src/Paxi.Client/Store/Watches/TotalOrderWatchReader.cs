@@ -88,7 +88,8 @@ internal sealed class TotalOrderWatchReader(
     {
         // A read from the current revision returns no changes. Blocking reads are bounded by their threads.
         var reads = from.Revision == 0 || BlockingCall.IsActive ? null : Bounds.Reads;
-        await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        await (reads is null ? Task.CompletedTask : Store.Runtime.EnterAsync(reads, cancellation))
+            .ConfigureAwait(false);
         try
         {
             var read = from.Read([Range], options.WantsPrevious);

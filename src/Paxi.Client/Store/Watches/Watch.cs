@@ -19,7 +19,7 @@ internal sealed class Watch(
     private static readonly TimeSpan MinWait = TimeSpan.FromMilliseconds(1) / 2;
 
     private readonly Lock _gate = new();
-    private readonly Signal _changed = new(store.Time);
+    private readonly Signal _changed = new(store.Runtime);
     private CancellationTokenRegistration _onCancelled;
     private CancellationTokenRegistration _onClosed;
     private bool _isInChannel;

@@ -29,7 +29,7 @@ internal sealed class WatchChannel(
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(80);
 
     private readonly CancellationTokenSource _stopped = new();
-    private TaskCompletionSource _replaceRead = NewSource();
+    private TaskCompletionSource _replaceRead = store.Runtime.NewSource();
     private bool _needsLinearizable;
 
     private enum ReadResult
@@ -55,7 +55,7 @@ internal sealed class WatchChannel(
         ReplaceRead();
     }
 
-    public void Stop() => _ = _stopped.CancelAsync();
+    public void Stop() => store.Runtime.Cancel(_stopped);
 
     public async Task RunAsync()
     {
@@ -64,14 +64,16 @@ internal sealed class WatchChannel(
         Task replacedRead = Task.CompletedTask;
         while (!ended.IsCancellationRequested)
         {
-            var replace = NewSource();
+            var replace = store.Runtime.NewSource();
             Interlocked.Exchange(ref _replaceRead, replace);
             var earliestNext = store.Now + (MinInterval.Ticks * channelCount());
             var read = ReadAsync(members(), replace.Task, ended.Token);
 
             // A replaced read is not cancelled, because no watch would get any changes if watches joined faster than
             // answers arrive. The replica answers it when its successor arrives. At most two reads are in flight.
-            await Task.WhenAny(read, Task.WhenAll(replace.Task, replacedRead)).ConfigureAwait(false);
+            var waiting = Task.WhenAny(read, Task.WhenAll(replace.Task, replacedRead));
+            await store.Runtime.WaitAsync(waiting, Timeout.InfiniteTimeSpan, CancellationToken.None)
+                .ConfigureAwait(false);
             replacedRead = read.IsCompleted ? replacedRead : read;
             var result = read.IsCompleted ? await read.ConfigureAwait(false) : ReadResult.Progress;
             failures = result == ReadResult.Failed ? failures + 1 : 0;
@@ -89,8 +91,6 @@ internal sealed class WatchChannel(
             }
         }
     }
-
-    private static TaskCompletionSource NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private void RequireLinearizableRead() => Interlocked.Exchange(ref _needsLinearizable, true);
 

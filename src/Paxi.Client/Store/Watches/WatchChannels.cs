@@ -79,7 +79,7 @@ internal sealed class WatchChannels(StoreClientBase store)
             _channels.Add(members = new Members(kind));
             _lastNumber = (_lastNumber % int.MaxValue) + 1;
             members.Channel = new WatchChannel(store, _lastNumber, kind, () => GroupOf(members), () => Count);
-            StoreClientBase.Detach(members.Channel.RunAsync);
+            store.Runtime.Detach(members.Channel.RunAsync);
         }
 
         return members;

@@ -41,6 +41,9 @@ public sealed class SimulatedClient
         var transport = cluster.Network.AttachClient(Name, system, zone);
         Actor = system.ActorSystem.ActorOf(
             ClientActor.Props(settings, transport, cluster.World.Random.Fork($"client {number}")), Name);
+        SimulatedClientRuntime.Attach(
+            Actor, system, cluster.World.Random.Fork($"runtime of client {number}"),
+            (command, answered) => Record(command, null, answered, null));
     }
 
     /// <summary>The client's number, counted from 1 in the order of creation.</summary>
@@ -73,7 +76,7 @@ public sealed class SimulatedClient
     /// <summary>Records a command and sends it, or sends the equivalent conditional if one is given.</summary>
     internal void Send(Command command, Conditional? conditional, Action<Reply> answered, long? session)
     {
-        var port = Record(command, conditional, answered, session);
+        var port = PortOf(Record(command, conditional, answered, session));
         _cluster.World.Adopt();
         Actor.Tell(conditional ?? command, port);
     }
@@ -112,7 +115,7 @@ public sealed class SimulatedClient
             return sender;
         }
 
-        return Record(command, null, reply => sender.Tell(reply, Actor), null);
+        return PortOf(Record(command, null, reply => sender.Tell(reply, Actor), null));
     }
 
     /// <summary>Whether an actor has sent a command to <see cref="Actor"/> since the world last ran.</summary>
@@ -128,7 +131,10 @@ public sealed class SimulatedClient
         return _lastToldStep == _cluster.World.Steps && _lastSenders.Exists(last => last.Equals(sender));
     }
 
-    private ReplyPort Record(Command command, Conditional? conditional, Action<Reply> answered, long? session)
+    private ReplyPort PortOf(Action<Reply> answered) => new(_system, message => answered((Reply)message));
+
+    /// <returns>An action that records the reply, and passes it to <paramref name="answered"/>.</returns>
+    private Action<Reply> Record(Command command, Conditional? conditional, Action<Reply> answered, long? session)
     {
         var body = Digest(conditional ?? command, isMarked: conditional is not null
             || (command is Conditional && !_cluster.Protocol.Promises.OneLog));
@@ -162,14 +168,13 @@ public sealed class SimulatedClient
         var ended = _cluster.CustomMachine?.Begin(
             _body.ToArray(), isAnswerChecked: command is Invoke && mode != ReadMode.Any)
             ?? _cluster.StoreCheck?.Begin(number, command, body, mode);
-        return new ReplyPort(_system, message =>
+        return reply =>
         {
             if (session is null)
             {
                 _free.Push(number);
             }
 
-            var reply = (Reply)message;
             if (conditional is not null && reply.Outcome == Outcome.Done)
             {
                 _cluster.Coverage["conditionals done"]++;
@@ -185,7 +190,7 @@ public sealed class SimulatedClient
             }
 
             answered(reply);
-        });
+        };
     }
 
     /// <summary>Sends a command on keys that are kept out of the history, because the caller checks them.</summary>
@@ -250,11 +255,25 @@ public sealed class SimulatedClient
         }
     }
 
+    /// <summary>The client translates conditions on fencing tokens before it encodes a command.</summary>
+    private static Command AsSent(Command command)
+    {
+        try
+        {
+            return command is Conditional guarded ? ClientConditions.Prepare(guarded) : command;
+        }
+        catch (InvalidCommandException)
+        {
+            // The client refuses it, so it reaches no replica.
+            return command;
+        }
+    }
+
     /// <param name="isMarked">Whether the gateway marks the command before it is executed.</param>
     private UInt128 Digest(Command command, bool isMarked)
     {
         _body.Clear();
-        KeyValueCodec.Write(command, _body);
+        KeyValueCodec.Write(AsSent(command), _body);
 
         // A gateway that marks commands refuses those that need larger limits.
         isMarked &= !StoreBodies.IsLarge(_body.WrittenSpan);

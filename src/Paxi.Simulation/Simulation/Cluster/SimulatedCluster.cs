@@ -39,6 +39,7 @@ public sealed class SimulatedCluster : IDisposable
     private readonly Func<IStateMachine> _stateMachine;
     private readonly List<SimulatedClient> _clients = [];
     private readonly Dictionary<int, SimulatedClient> _zoneClients = [];
+    private readonly List<SimulatedProcess> _processes = [];
     private SimulatedSystem? _clientSystem;
     private readonly Dictionary<string, (Ballot Ballot, ReplicaId Replica, ReplicaId? Deposed)> _leaders = [];
     private readonly List<string> _ledLogs = [];
@@ -267,6 +268,8 @@ public sealed class SimulatedCluster : IDisposable
 
     public IReadOnlyList<SimulatedClient> Clients => _clients;
 
+    internal IReadOnlyList<SimulatedProcess> Processes => _processes;
+
     /// <summary>Replicas that start as new members of a running cluster, as with <c>--join</c>.</summary>
     public ISet<ReplicaId> Joining { get; } = new SortedSet<ReplicaId>();
 
@@ -486,18 +489,24 @@ public sealed class SimulatedCluster : IDisposable
         Func<Actors.Clients.ClientSettings, Actors.Clients.ClientSettings>? adjust = null,
         int zone = 1)
     {
-        if (_clientSystem is null)
-        {
-            _clientSystem = World.CreateSystem("clients", _systemConfig);
-            _clientSystem.Intercept = RecordCommand;
-            WireExtension.Attach(_clientSystem.ActorSystem, _registry);
-        }
-
+        _clientSystem ??= CreateClientSystem("clients");
         var settings = Actors.Clients.ClientSettings.Create(Settings, replicas is null ? Replicas : [.. replicas]);
-        var client = new SimulatedClient(
-            this, _clientSystem, _clients.Count + 1, adjust is null ? settings : adjust(settings), zone);
-        _clients.Add(client);
-        return client;
+        return AddClientTo(_clientSystem, adjust is null ? settings : adjust(settings), zone);
+    }
+
+    /// <summary>
+    /// Starts a process of the application under test, with its own client and clock. No time passes. A zone may have
+    /// any number of processes, and each tries the replicas of its zone first.
+    /// </summary>
+    /// <exception cref="ArgumentException">There is no such zone.</exception>
+    public SimulatedProcess StartProcess(int zone = 1)
+    {
+        var settings = Actors.Clients.ClientSettings.Create(Settings, [.. ReplicasFrom(zone)]);
+        World.Adopt();
+        var system = CreateClientSystem($"process-c{_clients.Count + 1}");
+        var process = new SimulatedProcess(system, AddClientTo(system, settings, zone), zone);
+        _processes.Add(process);
+        return process;
     }
 
     /// <summary>
@@ -509,14 +518,7 @@ public sealed class SimulatedCluster : IDisposable
     {
         if (!_zoneClients.TryGetValue(zone, out var client))
         {
-            var local = Replicas.Concat(Spares).Where(id => id.Zone == zone).ToList();
-            if (local.Count == 0)
-            {
-                throw new ArgumentException(
-                    $"there is no zone {zone}; the zones are 1 to {Nodes[^1].Id.Zone}", nameof(zone));
-            }
-
-            _zoneClients.Add(zone, client = AddClient(local.Union(Replicas), zone: zone));
+            _zoneClients.Add(zone, client = AddClient(ReplicasFrom(zone), zone: zone));
         }
 
         return client.Actor;
@@ -525,6 +527,31 @@ public sealed class SimulatedCluster : IDisposable
     /// <inheritdoc cref="SimulatedClient.HasUnreadCommandFrom"/>
     internal bool HasUnreadCommandFrom(IActorRef sender) =>
         _clients.Exists(client => client.HasUnreadCommandFrom(sender));
+
+    /// <summary>The replicas in the order in which a client of that zone tries them.</summary>
+    private IEnumerable<ReplicaId> ReplicasFrom(int zone)
+    {
+        var local = Replicas.Concat(Spares).Where(id => id.Zone == zone).ToList();
+        return local.Count > 0
+            ? local.Union(Replicas)
+            : throw new ArgumentException(
+                $"there is no zone {zone}; the zones are 1 to {Nodes[^1].Id.Zone}", nameof(zone));
+    }
+
+    private SimulatedSystem CreateClientSystem(string name)
+    {
+        var system = World.CreateSystem(name, _systemConfig);
+        system.Intercept = RecordCommand;
+        WireExtension.Attach(system.ActorSystem, _registry);
+        return system;
+    }
+
+    private SimulatedClient AddClientTo(SimulatedSystem system, Actors.Clients.ClientSettings settings, int zone)
+    {
+        var client = new SimulatedClient(this, system, _clients.Count + 1, settings, zone);
+        _clients.Add(client);
+        return client;
+    }
 
     private Envelope RecordCommand(IActorRef receiver, Envelope envelope)
     {

@@ -1,0 +1,41 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+
+namespace Paxi.Samples.Dispatching;
+
+/// <summary>Runs in every process of a service. The one that is elected takes the jobs out of the queue.</summary>
+public sealed class Dispatcher(IPaxiClient paxi, TimeProvider time, string name)
+{
+    public async Task RunAsync(CancellationToken stopping = default)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            await using var leadership = await paxi.ElectAsync("dispatcher", name, cancellationToken: stopping);
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopping, leadership.Lost);
+            try
+            {
+                await DispatchAsync(leadership, ended.Token);
+            }
+            catch (Exception fault) when (fault is PaxiException or OperationCanceledException)
+            {
+                // The leadership is lost, or the store is out of reach. Another process may do better.
+            }
+        }
+    }
+
+    private async Task DispatchAsync(ILeadership leadership, CancellationToken ended)
+    {
+        while (true)
+        {
+            await foreach (var job in paxi.ScanAsync("queue/", cancellationToken: ended))
+            {
+                await paxi.TransactIfAsync(
+                    when: [leadership.IsHeld, Condition.Present(job.Key)],
+                    then: [new DeleteRange(KeyRange.Of(job.Key)), new Put($"taken/{job.Text}", name)],
+                    cancellationToken: ended);
+            }
+
+            await Task.Delay(TimeSpan.FromSeconds(1), time, ended);
+        }
+    }
+}
