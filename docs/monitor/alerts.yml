@@ -67,13 +67,14 @@ groups:
           summary: "Replica {{ $labels.replica }} has been catching up for a quarter of an hour."
 
       - alert: PaxiRequestsFail
+        # Writes are compared apart from reads, because local reads succeed without a quorum.
         expr: |
-          sum by (job) (rate(paxi_request_duration_seconds_count{outcome!="done"}[5m]))
-            > 0.05 * sum by (job) (rate(paxi_request_duration_seconds_count[5m]))
+          sum by (job, operation) (rate(paxi_request_duration_seconds_count{outcome!="done"}[5m]))
+            > 0.05 * sum by (job, operation) (rate(paxi_request_duration_seconds_count[5m]))
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "More than 5 % of the requests to {{ $labels.job }} are not done."
+          summary: "More than 5 % of the {{ $labels.operation }} requests to {{ $labels.job }} are not done."
 
       - alert: PaxiRequestsSlow
         expr: histogram_quantile(0.99, sum by (job, replica, le) (rate(paxi_request_duration_seconds_bucket[5m]))) > 0.5

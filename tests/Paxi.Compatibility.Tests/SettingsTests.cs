@@ -20,7 +20,7 @@ public sealed class SettingsTests
         .. OneOf("journal", "disk", "memory"),
         .. OneOf("read", "log", "leader", "quorum", "any"),
         .. OneOf("store.revisions", "on-use", "on", "off"),
-        .. OneOf("epochs.changes", "off", "local", "on"),
+        .. OneOf("epochs.changes", "auto", "off", "local", "on"),
         .. OneOf("steal.policy", "null", "immediate", "consecutive", "majority", "share", "ema"),
         .. OneOf("admin", "on", "off", "true", "false", "yes", "no"),
         .. OneOf("initial-voters", "seed-nodes", "[\"1.1\"]", "[\"1.1\", \"2.1\", \"3.1\"]"),

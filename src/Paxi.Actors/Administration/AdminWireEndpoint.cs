@@ -26,7 +26,7 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
     private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_changeTimeout = TimeSpan.FromHours(1);
 
-    private readonly MemberChangeAccess _changes = MemberChanges.Read(start.Settings);
+    private readonly Func<MemberChangeAccess> _changes = MemberChanges.Follow(start.Settings, start.AccessControl);
     private readonly ReplicaAdmin _admin = new(replica, s_askTimeout);
     private int _requests;
 
@@ -75,9 +75,12 @@ internal sealed class AdminWireEndpoint(ReplicaStart start, IActorRef replica, A
             }
 
             // A cluster whose members may never change must still be created.
-            var changes = (checkedAs, _changes) is (AdminOperation.Bootstrap, MemberChangeAccess.Off)
-                ? MemberChangeAccess.Local
-                : _changes;
+            var changes = _changes();
+            if (checkedAs == AdminOperation.Bootstrap && changes == MemberChangeAccess.Off)
+            {
+                changes = MemberChangeAccess.Local;
+            }
+
             return AdminWire.IsRestricted(operation) && !changes.Permits(operation, sender, own)
                 ? AdminWire.Failure(AdminOutcome.Forbidden, operation == AdminOperation.ChangeMembers
                     ? changes.Refusal()

@@ -58,11 +58,20 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
 
     /// <summary>Records the metrics and traces of the commands.</summary>
     private readonly ServedCommands _telemetry;
+
+    /// <summary>Feeds the request histogram. It is null in a simulation, where its timer would be traced.</summary>
+    private readonly RemoteRequests? _requests;
+    private readonly bool _isStore;
     private readonly GatewayAdministration _administration;
 
-    public GatewayActor(ReplicaContext context, IProtocol protocol, ITransport transport)
+    public GatewayActor(ReplicaContext context, IProtocol protocol, ITransport transport, IRequestObserver? requests)
     {
-        _telemetry = new ServedCommands(context.Self);
+        _isStore = context.MachineMonitor is null;
+        _requests = requests is null
+            ? null
+            : new RemoteRequests(
+                requests, context.Settings.GetTimeSpan("client.timeout"), Context.System.Clock(), ScheduleExpiry);
+        _telemetry = new ServedCommands(context.Self, _requests);
         _replies = new ReplyRouter(context, transport, _telemetry, Context, OnOwnReply)
         {
             Answered = OnClientReply,
@@ -89,7 +98,8 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(ReplicaContext context, IProtocol protocol, ITransport transport)
+    public static Props Props(
+        ReplicaContext context, IProtocol protocol, ITransport transport, IRequestObserver? requests)
     {
         if (!protocol.Promises.TakesCopies)
         {
@@ -97,7 +107,7 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
             CreateOwnStateMachine(context);
         }
 
-        return Akka.Actor.Props.Create(() => new GatewayActor(context, protocol, transport));
+        return Akka.Actor.Props.Create(() => new GatewayActor(context, protocol, transport, requests));
     }
 
     /// <summary>
@@ -162,6 +172,9 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
             case LargeRequestGate.BudgetTick:
                 _largeRequests.OnTick();
                 break;
+            case RemoteRequests.ExpiryDue:
+                _requests?.Expire();
+                break;
             case StatusQuery or OwnerQuery or TrafficReport or ChangeQuota:
                 _administration.Receive(message, Sender, Self);
                 break;
@@ -221,6 +234,12 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
         _replies.Sample(remaining);
         _telemetry.RecordArrival(remaining, remaining.Mode);
 
+        // A forwarded block is counted by the replica that its client has contacted.
+        if (remaining is { Hops: 0, Origin.Client: { } client })
+        {
+            _requests?.Begin(remaining, remaining.Mode, _isStore, client);
+        }
+
         if (_quota is not null)
         {
             // Stage 3, which calls stage 4.
@@ -252,6 +271,9 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
 
         return _largeRequests.TryAdmit(batch);
     }
+
+    private void ScheduleExpiry() => Timers.StartSingleTimer(
+        RemoteRequests.ExpiryDue.Instance, RemoteRequests.ExpiryDue.Instance, RemoteRequests.ExpiryInterval);
 
     private void OnForwardReplies(ClientReplies replies)
     {

@@ -321,6 +321,7 @@ public sealed partial class PaxiExtension : IExtension
         var start = host.Describe(quorums, _transport.Value, machine) with
         {
             CustomStateMachine = options.StateMachine?.Invoke() is { } own and not KeyValueStore ? own : null,
+            Requests = new Telemetry.RequestMeter(self.Id),
         };
         _host = host;
         return host.Start(

@@ -141,6 +141,7 @@ internal sealed class ReplicaHost : IReplicaObserver
         ClusterProtection protection, Func<RangeSnapshotReader> snapshots)
     {
         (_system, _transport) = (system, (AkkaTransport)start.Transport);
+        start = start with { AccessControl = RemoteAccess.Find(system)?.Control };
         var stored = Stored?.Identity?.Id ?? 0;
         Addresses.ApplyTo(_transport);
         _transport.SetOwnCluster(stored != 0 ? stored : _plan.ClusterId);

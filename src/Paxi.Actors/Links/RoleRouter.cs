@@ -3,6 +3,7 @@ using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
@@ -12,7 +13,8 @@ namespace Paxi.Actors.Links;
 /// of their own epoch, so that they never count a vote that was cast under other quorums. The gateway and the epochs
 /// actor get the messages of all epochs.
 /// </summary>
-internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ITransport transport, ILoggingAdapter log)
+internal sealed class RoleRouter(
+    LocalReplica local, LinkCounters counters, ITransport transport, IRequestObserver? observer, ILoggingAdapter log)
 {
     private const long MaxHeldBytes = 16 << 20;
     private const long MaxEarlyBytes = 4 << 20;
@@ -60,6 +62,7 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ITra
         if (local.Objection is not null)
         {
             counters.Missed++;
+            RecordDropped(message, sender, Outcome.Unknown);
         }
         else if (local.Roles is not null)
         {
@@ -70,10 +73,12 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ITra
             // The wait may be long. A refusal lets the client try another replica at once, or report a missing quorum.
             var refusal = new ClientRefusal(requests.Session, requests.Request, RefusalReason.NoLeader, null);
             transport.Reply(sender, refusal);
+            RecordDropped(message, sender, Outcome.Failed);
         }
         else if (!local.IsPaused || !_heldForGateway.TryAdd(new HeldMessage(message, sender, 0, 0)))
         {
             counters.Missed++;
+            RecordDropped(message, sender, Outcome.Unknown);
         }
     }
 
@@ -113,6 +118,14 @@ internal sealed class RoleRouter(LocalReplica local, LinkCounters counters, ITra
         if (!local.IsPaused)
         {
             _heldForLaterEpoch.Clear();
+        }
+    }
+
+    private void RecordDropped(IWireMessage message, IActorRef? sender, Outcome outcome)
+    {
+        if (observer is not null && message is ClientRequests requests && sender is not null)
+        {
+            RemoteRequests.RecordDropped(observer, requests, sender, outcome);
         }
     }
 

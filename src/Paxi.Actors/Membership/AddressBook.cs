@@ -50,8 +50,12 @@ internal sealed class AddressBook
     /// <summary>Null until the actor starts. They are no part of <see cref="Current"/>, which is saved.</summary>
     public IdClaims? IdClaims { get; set; }
 
+    /// <inheritdoc cref="ClusterInfo.EmulatedRoundTrips"/>
+    public ImmutableArray<ImmutableArray<int>> EmulatedRoundTrips { get; set; } = [];
+
     /// <summary>What other nodes are told.</summary>
-    public ClusterInfo Describe() => _current with { IdClaims = IdClaims?.Recent };
+    public ClusterInfo Describe() =>
+        _current with { IdClaims = IdClaims?.Recent, EmulatedRoundTrips = EmulatedRoundTrips };
 
     /// <summary>The known addresses of the voters of an epoch.</summary>
     public IEnumerable<Address> AddressesOf(Epoch epoch) =>

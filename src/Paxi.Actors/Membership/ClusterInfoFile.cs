@@ -102,7 +102,7 @@ internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self
     public void Write(ClusterInfo info)
     {
         // A node that joins may save a description as it has received it.
-        var text = (info with { IdClaims = null }).ToJson();
+        var text = (info with { IdClaims = null, EmulatedRoundTrips = [] }).ToJson();
         if (info.Epoch is null || settings.Journal != JournalKind.Disk || text == _written)
         {
             return;

@@ -23,7 +23,7 @@ internal sealed class AdminRequests(
     /// <summary>Older requesters are forgotten. Most have their answer already, and any other times out.</summary>
     private const int MaxRequesters = 64;
 
-    private readonly MemberChangeAccess _changeAccess = MemberChanges.Read(start.Settings);
+    private readonly Func<MemberChangeAccess> _changes = MemberChanges.Follow(start.Settings, start.AccessControl);
 
     /// <summary>The last senders of a <see cref="RolesRequest"/> since the roles have started.</summary>
     /// <remarks>
@@ -182,14 +182,15 @@ internal sealed class AdminRequests(
 
     private void OnChangeRequest(object change, ReplicaPhase phase, Epoch epoch)
     {
+        var access = _changes();
         var isLocalOnly = change is not LossQuery && start.Access?.IsLocalOnly(Permissions.Members) == true;
         if (isLocalOnly && !MemberChangeAccess.Local.Permits(change, actor.Sender, OwnAddress))
         {
             Refuse(OpenAccess.Refusal);
         }
-        else if (change is not LossQuery && !_changeAccess.Permits(change, actor.Sender, OwnAddress))
+        else if (change is not LossQuery && !access.Permits(change, actor.Sender, OwnAddress))
         {
-            Refuse(_changeAccess.Refusal());
+            Refuse(access.Refusal());
         }
         else if (phase is not WithEpochs { Epochs: var epochs } || phase is AwaitingVote or AwaitingLift)
         {

@@ -11,6 +11,7 @@ using Paxi.Actors.Scheduling;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
@@ -83,6 +84,9 @@ internal sealed record ReplicaStart
 
     /// <summary>The access rules at the start; null in a simulation, where every sender may administer.</summary>
     internal AccessRules? Access { get; init; }
+
+    /// <summary>The rules that the Akka.Remote port enforces; null in a simulation, or with Akka's transport.</summary>
+    internal AccessControl? AccessControl { get; init; }
 
     /// <summary>Replaces the address of the actor system, so that a simulated replica can move.</summary>
     internal string? Address { get; init; }
@@ -170,6 +174,9 @@ internal sealed record ReplicaStart
     /// <summary>The observer to which the roles report their events.</summary>
     public IReplicaObserver Observer { get; init; } = NullObserver.Instance;
 
+    /// <summary>Records the duration and outcome of the clients' commands; null in a simulation.</summary>
+    internal IRequestObserver? Requests { get; init; }
+
     /// <summary>The epoch with which these voters bootstrap a cluster, without its identity.</summary>
     /// <exception cref="ArgumentException">The placement rules are invalid.</exception>
     internal static Epoch ConfiguredEpoch(IProtocol protocol, ImmutableArray<ReplicaId> voters, Config settings) =>
@@ -237,7 +244,8 @@ public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
         WireExtension.Attach(system, start.Registry);
         var random = new SeededRandom(start.Seed);
         var props = LinksActor.Props(
-            start.Self, start.Agreed, start.Quorums.Members, start.Transport, start.Registry, random.Fork(LinksName));
+            start.Self, start.Agreed, start.Quorums.Members, start.Transport, start.Registry, random.Fork(LinksName),
+            start.Requests);
         var links = actorOf(props.WithDispatcher(Dispatchers.Roles), LinksName);
         if (start.LinkDelay is { } delay)
         {

@@ -8,7 +8,8 @@ namespace Paxi.Actors.Telemetry;
 /// Tracks a gateway's unanswered commands for <see cref="ReplicaTelemetry"/>. Without a listener, it stores and parses
 /// nothing. It affects no decision, so it may read the system clock even in a simulation.
 /// </summary>
-internal sealed class ServedCommands(ReplicaId self)
+/// <param name="requests">Gets the answers and refusals too; null in a simulation.</param>
+internal sealed class ServedCommands(ReplicaId self, RemoteRequests? requests = null)
 {
     /// <summary>Commands beyond this number are not tracked.</summary>
     private const int MaxCommands = 1 << 16;
@@ -96,6 +97,7 @@ internal sealed class ServedCommands(ReplicaId self)
     /// <summary>Ends the spans and timings of the commands in a reply.</summary>
     public void Answer(IClientReply reply)
     {
+        requests?.Answer(reply);
         if (_count == 0 || reply is not ClientReplies replies || !_sessions.ContainsKey(replies.Session))
         {
             return;
@@ -119,6 +121,7 @@ internal sealed class ServedCommands(ReplicaId self)
     /// <summary>Records that the commands of a well-formed block were refused.</summary>
     public void Refuse(Batch block, RefusalReason reason)
     {
+        requests?.Refuse(block);
         for (var reader = new BatchReader(block); _count > 0 && reader.NextBlock();)
         {
             while (reader.NextCommand())

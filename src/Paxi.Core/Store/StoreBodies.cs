@@ -220,19 +220,25 @@ internal static class StoreBodies
 
     /// <summary>Whether the encoded command changes nothing. Never throws.</summary>
     /// <remarks>The byte after the code of a conditional is 1 if its sender has declared it read-only.</remarks>
-    public static bool IsReadOnly(ReadOnlySpan<byte> body) => CodeOf(body) switch
-    {
-        StoreCode.Conditional or StoreCode.MarkedConditional => body is [_, 1, ..] && TryConditional(body) is not null,
-        StoreCode.Large or StoreCode.Extended when CodeInLarge(body) == StoreCode.Conditional =>
-            body[LargeBytes..] is [_, 1, ..] && TryConditional(body) is not null,
-        StoreCode.Large or StoreCode.Extended => KeyValueReader.OnlyReads(body),
-        var code => StoreCommandTable.Of(code).Access == StoreAccess.Reads,
-    };
+    public static bool IsReadOnly(ReadOnlySpan<byte> body) => IsReadOnly(body, trustsFlag: false);
+
+    /// <summary>Whether its first bytes say that it changes nothing. This is only good for statistics.</summary>
+    public static bool ClaimsReadOnly(ReadOnlySpan<byte> body) => IsReadOnly(body, trustsFlag: true);
 
     /// <summary>Whether it changes nothing, whatever the store holds.</summary>
     public static bool IsReadOnly(StoreCommand command) => command is Conditional conditional
         ? OnlyReads(conditional, 1)
         : StoreCommandTable.Of(command).Access == StoreAccess.Reads;
+
+    private static bool IsReadOnly(ReadOnlySpan<byte> body, bool trustsFlag) => CodeOf(body) switch
+    {
+        StoreCode.Conditional or StoreCode.MarkedConditional =>
+            body is [_, 1, ..] && (trustsFlag || TryConditional(body) is not null),
+        StoreCode.Large or StoreCode.Extended when CodeInLarge(body) == StoreCode.Conditional =>
+            body[LargeBytes..] is [_, 1, ..] && (trustsFlag || TryConditional(body) is not null),
+        StoreCode.Large or StoreCode.Extended => KeyValueReader.OnlyReads(body),
+        var code => StoreCommandTable.Of(code).Access == StoreAccess.Reads,
+    };
 
     private static bool Adds(Command? command, int depth) => command is Add
         || (command is Conditional conditional && depth <= StoreLimits.Depth

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
 
 namespace Paxi.Node.Configuration;
@@ -41,6 +42,10 @@ internal sealed class Regions
 
     /// <summary>The name of each zone's region, such as "Ohio".</summary>
     public IReadOnlyList<string> Names => [.. _rows.Select(static row => s_all[row].Name)];
+
+    /// <summary>A row for each zone, with its round trip to each zone.</summary>
+    public ImmutableArray<ImmutableArray<int>> RoundTripMilliseconds =>
+        [.. _rows.Select(row => _rows.Select(to => (int)s_roundTrips[row, to]).ToImmutableArray())];
 
     /// <summary>Reads the value of <c>--regions</c>, such as <c>C,O,V</c>.</summary>
     /// <exception cref="ConfigurationException">A region is unknown or repeated, or there is only one.</exception>

@@ -74,10 +74,15 @@ internal sealed record ClusterStatus(
         && VotersOfOtherReleases is []
         && newest.Level < Epoch.HighestLevel && UpgradedVoters.Length == voters;
 
-    public bool HasSeveralClusters =>
-        Replicas.Select(static replica => replica.Epoch.ClusterId).OfType<string>().Distinct().Count() > 1;
+    public bool HasSeveralClusters => ClusterIds.Length > 1;
+
+    /// <summary>Null if no replica reports a cluster ID, or if they report different ones.</summary>
+    public string? ClusterId => ClusterIds is [var only] ? only : null;
 
     public int Answering => Replicas.Count(replica => replica.Status is not null);
+
+    private string[] ClusterIds =>
+        [.. Replicas.Select(static replica => replica.Epoch.ClusterId).OfType<string>().Distinct()];
 
     /// <summary>
     /// Whether the replica answers, but is not a voter of the newest epoch. False in a joint epoch, because the old

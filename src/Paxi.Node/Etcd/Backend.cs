@@ -70,7 +70,7 @@ internal sealed class Backend(
     public bool TransfersLeadership => deployment.Protocol.TransfersLeadership;
 
     /// <summary>From where a caller may transfer leadership.</summary>
-    public MemberChangeAccess Changes => MemberChanges.Read(deployment.Settings.Section);
+    public required Func<MemberChangeAccess> Changes { get; init; }
 
     public LeaderProbe Leader { get; } = new(access);
 

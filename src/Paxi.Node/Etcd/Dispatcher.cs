@@ -33,7 +33,7 @@ internal sealed partial class Dispatcher
     private readonly RequestTimes.Series _reads, _writes;
     private readonly LeaderProbe _leader;
     private readonly CallGuard _guard;
-    private readonly MemberChangeAccess _changes;
+    private readonly Func<MemberChangeAccess> _changes;
     private readonly ILogger _log;
     private readonly CancellationToken _givingUp;
 
@@ -78,7 +78,7 @@ internal sealed partial class Dispatcher
         var takesStream = isServed && found.Method.Descriptor.IsClientStreaming;
         var caller = _guard.IsOn ? _guard.Check(http, needed, takesStream) : null;
         var refusal = _guard.WhyForbidden(http, needed)
-            ?? (path == MoveLeader ? LeaderTransfer.WhyForbidden(http, _changes) : null);
+            ?? (path == MoveLeader ? LeaderTransfer.WhyForbidden(http, _changes()) : null);
         if (refusal is not null)
         {
             throw Errors.Of(StatusCode.PermissionDenied, $"paxi: {refusal}");

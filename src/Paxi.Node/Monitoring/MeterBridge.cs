@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using Paxi.Actors.Telemetry;
 using Prometheus;
 
 namespace Paxi.Node.Monitoring;
@@ -12,8 +13,7 @@ namespace Paxi.Node.Monitoring;
 /// </summary>
 internal sealed class MeterBridge : IDisposable
 {
-    public static readonly double[] Seconds =
-        [1e-4, 2e-4, 5e-4, 1e-3, 2e-3, 5e-3, 1e-2, 2e-2, 5e-2, 0.1, 0.2, 0.5, 1, 2, 5, 10];
+    public static readonly double[] Seconds = RequestMeter.Buckets();
 
     private static readonly double[] Powers = Histogram.ExponentialBuckets(1, 4, 12);
 
@@ -25,7 +25,8 @@ internal sealed class MeterBridge : IDisposable
         _factory = factory;
         _listener.InstrumentPublished = (instrument, listener) =>
         {
-            if (instrument.Meter.Name == meter)
+            // Each replica exports its own request histogram, and a page must not have a name twice.
+            if (instrument.Meter.Name == meter && instrument.Name != RequestMeter.Name)
             {
                 listener.EnableMeasurementEvents(instrument, SinkOf(instrument));
             }

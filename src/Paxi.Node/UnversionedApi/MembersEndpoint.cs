@@ -15,7 +15,7 @@ namespace Paxi.Node.UnversionedApi;
 /// 2 s or the seconds in <c>wait</c>.
 /// </summary>
 /// <param name="changes">Who may change the members.</param>
-internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess changes)
+internal sealed class MembersEndpoint(ReplicaAccess access, Func<MemberChangeAccess> changes)
 {
     public const int MaxWaitSeconds = 3600;
 
@@ -49,7 +49,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
         {
             var admin = new ReplicaAdmin(access.Replica, RequestTimeout, context.RequestAborted);
             return path.Parameter(LeaderTransfer.Parameter) is not null
-                ? LeaderTransfer.ServeAsync(context, path, access, changes)
+                ? LeaderTransfer.ServeAsync(context, path, access, changes())
                 : Changes(path) ? ChangeAsync(context, path, admin)
                 : path.Parameter("lost") is { } zone ? ReportLossAsync(admin, zone)
                 : ListAsync(admin);
@@ -83,7 +83,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
     private async Task<AdminResponse> ChangeAsync(HttpContext context, RestPath path, ReplicaAdmin admin)
     {
-        if (WhyForbidden(context, changes) is { } refusal)
+        if (WhyForbidden(context, changes()) is { } refusal)
         {
             return AdminResponse.Forbidden(refusal);
         }

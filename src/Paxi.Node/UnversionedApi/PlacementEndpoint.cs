@@ -14,7 +14,8 @@ namespace Paxi.Node.UnversionedApi;
 /// because a path of its own would hide the key of that name.
 /// </summary>
 /// <param name="settings">The section <c>paxi</c>.</param>
-internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
+/// <param name="changes">Who may change the placement.</param>
+internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings, Func<MemberChangeAccess> changes)
 {
     public const string ReadPath = "/members?with=placement";
 
@@ -57,7 +58,7 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
     /// <returns>Null if the change is complete.</returns>
     private async Task<AdminResponse?> ChangeAsync(HttpContext context, RestPath path, ReplicaAdmin admin)
     {
-        if (MembersEndpoint.WhyForbidden(context, MemberChanges.Read(settings)) is { } refusal)
+        if (MembersEndpoint.WhyForbidden(context, changes()) is { } refusal)
         {
             return AdminResponse.Forbidden($"this counts as a membership change, and {refusal}");
         }

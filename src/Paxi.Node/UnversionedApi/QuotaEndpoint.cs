@@ -12,7 +12,7 @@ namespace Paxi.Node.UnversionedApi;
 /// <c>/_paxi/quota?size=2g&amp;version=3</c> sets the quota of the cluster, for callers that may change its members.
 /// The answer is 200 when the replica has taken the change, and 409 with the reason when it has not.
 /// </summary>
-internal sealed class QuotaEndpoint(ReplicaAccess access, MemberChangeAccess changes)
+internal sealed class QuotaEndpoint(ReplicaAccess access, Func<MemberChangeAccess> changes)
 {
     public const string Path = "_paxi/quota";
 
@@ -33,7 +33,7 @@ internal sealed class QuotaEndpoint(ReplicaAccess access, MemberChangeAccess cha
 
     private async Task<AdminResponse> ChangeAsync(HttpContext context, RestPath path)
     {
-        if (MembersEndpoint.WhyForbidden(context, changes) is { } refusal)
+        if (MembersEndpoint.WhyForbidden(context, changes()) is { } refusal)
         {
             return AdminResponse.Forbidden(
                 $"a quota change has the same restrictions as a membership change: {refusal}");

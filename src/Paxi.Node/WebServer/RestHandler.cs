@@ -37,13 +37,13 @@ internal sealed class RestHandler(
             Limits = KnownProtocols.Find(settings.Algorithm).Promises.OneLog ? EntryLimits.Extended : EntryLimits.Base,
         },
         new AdminEndpoint(access, local),
-        new MembersEndpoint(access, MemberChanges.Read(settings.Section)),
+        new MembersEndpoint(access, MemberChanges.Follow(settings.Section, security.Access)),
         new OwnerEndpoint(access),
         new StatusEndpoint(access, metrics),
         BrowserGuard.Of(settings),
         new KeysEndpoint(access),
-        new QuotaEndpoint(access, MemberChanges.Read(settings.Section)),
-        new PlacementEndpoint(access, settings.Section),
+        new QuotaEndpoint(access, MemberChanges.Follow(settings.Section, security.Access)),
+        new PlacementEndpoint(access, settings.Section, MemberChanges.Follow(settings.Section, security.Access)),
         new FloorsEndpoint(access, settings.Section),
         security.Guard);
 

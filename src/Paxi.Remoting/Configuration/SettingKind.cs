@@ -186,7 +186,7 @@ internal sealed partial class SettingKind
         ["journal"] = ["disk", "memory"],
         ["read"] = ["log", "leader", "quorum", "any"],
         ["store.revisions"] = ["on-use", "on", "off"],
-        ["epochs.changes"] = ["off", "local", "on"],
+        ["epochs.changes"] = ["auto", "off", "local", "on"],
     };
 
     /// <summary>The ranges of the integer settings that do not simply accept any positive int.</summary>

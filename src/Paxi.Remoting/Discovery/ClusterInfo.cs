@@ -35,6 +35,8 @@ internal sealed partial record ClusterInfo(
 
     private const int Format = 1;
     private const int MaxSettings = 512;
+    private const int MaxRoundTripMilliseconds = 1000;
+    private const string RoundTripsField = "emulated_round_trips_ms";
     private const string ClusterIdKey = "client.cluster-id";
 
     /// <summary>The keys of <see cref="Settings"/> that are not in the sender's own file.</summary>
@@ -72,6 +74,18 @@ internal sealed partial record ClusterInfo(
     /// replica starts.
     /// </summary>
     public ImmutableArray<Address>? IdClaims { get; init; }
+
+    /// <summary>
+    /// The milliseconds from each zone to each other, from zone 1 on, if the sender emulates regions. Otherwise, and on
+    /// disk, it is empty.
+    /// </summary>
+    public ImmutableArray<ImmutableArray<int>> EmulatedRoundTrips { get; init; } = [];
+
+    /// <summary>Zero unless both zones are in emulated regions.</summary>
+    public TimeSpan EmulatedRoundTrip(int fromZone, int toZone) =>
+        Math.Min(fromZone, toZone) >= 1 && Math.Max(fromZone, toZone) <= EmulatedRoundTrips.Length
+            ? TimeSpan.FromMilliseconds(EmulatedRoundTrips[fromZone - 1][toZone - 1])
+            : TimeSpan.Zero;
 
     public bool Serves(AdminOperation operation) => ServesAdmin || operation switch
     {
@@ -159,6 +173,11 @@ internal sealed partial record ClusterInfo(
                 WriteKeys(json, "id_claims", [.. claims.Select(static node => node.ToString())]);
             }
 
+            if (!EmulatedRoundTrips.IsEmpty)
+            {
+                WriteRoundTrips(json);
+            }
+
             json.WriteStartArray("replicas");
             foreach (var replica in Replicas)
             {
@@ -219,6 +238,7 @@ internal sealed partial record ClusterInfo(
                 ServesBackups = root.TryGetProperty("serves_backups", out var backups) && backups.GetBoolean(),
                 ServesRestores = root.TryGetProperty("serves_restores", out var restores) && restores.GetBoolean(),
                 ServesChanges = root.TryGetProperty("serves_changes", out var changes) && changes.GetBoolean(),
+                EmulatedRoundTrips = root.TryGetProperty(RoundTripsField, out var rows) ? RoundTrips(rows) : [],
                 HasJoined = root.TryGetProperty("joined", out var joined) && joined.GetBoolean(),
             };
             Require(info.Replicas.Length <= MaxReplicas && info.Find(info.From) is not null);
@@ -231,6 +251,33 @@ internal sealed partial record ClusterInfo(
         {
             return null;
         }
+    }
+
+    private void WriteRoundTrips(Utf8JsonWriter json)
+    {
+        json.WriteStartArray(RoundTripsField);
+        foreach (var row in EmulatedRoundTrips)
+        {
+            json.WriteStartArray();
+            foreach (var milliseconds in row)
+            {
+                json.WriteNumberValue(milliseconds);
+            }
+
+            json.WriteEndArray();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static ImmutableArray<ImmutableArray<int>> RoundTrips(JsonElement rows)
+    {
+        var matrix = rows.EnumerateArray()
+            .Select(static row => row.EnumerateArray().Select(static time => time.GetInt32()).ToImmutableArray())
+            .ToImmutableArray();
+        Require(matrix.All(row => row.Length == matrix.Length));
+        Require(matrix.All(static row => row.All(static time => time is >= 0 and <= MaxRoundTripMilliseconds)));
+        return matrix;
     }
 
     private static void WriteIds(Utf8JsonWriter json, string name, ImmutableArray<ReplicaId> ids)

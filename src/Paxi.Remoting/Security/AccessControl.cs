@@ -18,6 +18,7 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
     private volatile Loaded _current = new(initial);
     private Loaded? _lastRead;
     private volatile string? _problem;
+    private volatile bool _hasGivenMembersToAll = initial.Anonymous.May(Permissions.Members);
 
     /// <summary>Raised after new rules have taken effect.</summary>
     public event Action? Changed;
@@ -25,6 +26,12 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
     public bool IsOn => initial.IsOn;
 
     public AccessRules Rules => _current.Rules;
+
+    /// <summary>
+    /// Whether every caller with the permission <c>members</c> is a user who was given it by name. A reload can only
+    /// make this false, because a request that the previous rules have admitted may still be running.
+    /// </summary>
+    public bool AuthenticatesOperators => !_hasGivenMembersToAll;
 
     /// <summary>The <see cref="AccessRules.SecretHash"/> of the current rules; 0 without access control.</summary>
     public ulong SecretHash => _current.Hash;
@@ -151,6 +158,7 @@ internal sealed class AccessControl(AccessRules initial, Action<string> inform, 
 
     private void Apply(Loaded read)
     {
+        _hasGivenMembersToAll |= read.Rules.Anonymous.May(Permissions.Members);
         Interlocked.Exchange(ref _current, read);
         foreach (var admission in _admissions.Keys)
         {

@@ -32,6 +32,23 @@ public sealed class MemberTableTests
     }
 
     [Theory]
+    [InlineData(1, 0, 30)]
+    [InlineData(2, 30, 0)]
+    [InlineData(9, 0, 0)]
+    [InlineData(null, 0, 0)]
+    public void Emulated_regions_delay_only_a_client_that_names_its_zone(int? zone, int toFirst, int toSecond)
+    {
+        var table = Table("?=a ?=b", "1.1=a 2.1=b", new() { Zone = zone });
+        Assert.All(table.List(), static one => Assert.Equal(TimeSpan.Zero, one.Delay));
+
+        table.Learn(table.Info! with { EmulatedRoundTrips = [[0, 60], [60, 0]] });
+
+        Assert.Equal(
+            [toFirst, toSecond],
+            table.List().OrderBy(static one => one.Id).Select(static one => one.Delay.Milliseconds));
+    }
+
+    [Theory]
     [InlineData(null, "70 1 140", 2)]
     [InlineData(null, "0.9 0.3 0.5", 1)]
     [InlineData(null, "200 75 70", 2)]

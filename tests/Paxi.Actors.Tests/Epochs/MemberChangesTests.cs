@@ -3,6 +3,7 @@ using System.Net.NetworkInformation;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Security;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Epochs;
@@ -10,6 +11,25 @@ namespace Paxi.Actors.Tests.Epochs;
 /// <summary>Who may change the members.</summary>
 public sealed class MemberChangesTests
 {
+    private const string Users = "access.users.operator { token = secret, may = [members] }\n";
+
+    [Theory]
+    [InlineData(Users, MemberChangeAccess.On)]
+    [InlineData(Users + "access.anonymous = [read, write]", MemberChangeAccess.On)]
+    [InlineData(Users + "access.anonymous = [members]", MemberChangeAccess.Local)]
+    [InlineData(Users + "access.anonymous = [replicate]", MemberChangeAccess.Local)]
+    [InlineData(Users + "epochs.changes = local", MemberChangeAccess.Local)]
+    [InlineData(Users + "epochs.changes = off", MemberChangeAccess.Off)]
+    [InlineData("access.anonymous = [read, write]", MemberChangeAccess.Local)]
+    [InlineData("", MemberChangeAccess.Local)]
+    internal void By_default_only_a_user_may_ask_from_another_machine(string paxi, MemberChangeAccess expected)
+    {
+        var section = Reference.Section(ConfigurationFactory.ParseString(paxi));
+        var control = new AccessControl(AccessRules.Read(section, "test"), static _ => { }, static _ => { });
+
+        Assert.Equal(expected, MemberChanges.Follow(section, control)());
+    }
+
     [Theory]
     [InlineData("", MemberChangeAccess.Local)]
     [InlineData("epochs.changes = off", MemberChangeAccess.Off)]
@@ -22,7 +42,7 @@ public sealed class MemberChangesTests
 
     [Fact]
     public void Another_word_is_refused() => Assert.Equal(
-        "paxi.epochs.changes = yes: it must be off, local or on",
+        "paxi.epochs.changes = yes: it must be auto, off, local or on",
         Assert.Throws<Paxi.Actors.Configuration.ConfigurationException>(() => MemberChanges.Read(ConfigurationFactory.ParseString("epochs.changes = yes"))).Message);
 
     [Theory]

@@ -1,7 +1,9 @@
 using System.Net;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
 using Paxi.Node.Administration;
 using Paxi.Node.Cli;
 using Paxi.Node.Embedded;
@@ -13,7 +15,7 @@ using Xunit;
 
 namespace Paxi.Node.Tests.Access;
 
-/// <summary>Administration of a replica without users, whose advertised address does not count as local.</summary>
+/// <summary>Administration from addresses that a replica does not count as local.</summary>
 [Trait("Category", "processes")]
 public sealed class OwnMachineTests : CommandLineSpec
 {
@@ -70,6 +72,48 @@ public sealed class OwnMachineTests : CommandLineSpec
 
         Assert.Equal(AnswerKind.Forbidden, answer.Kind);
         Assert.StartsWith($"at 127.0.0.1:{replica.Remote.Port}, ", answer.Problem, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("epochs.changes = local", false)]
+    public async Task A_user_with_the_permission_members_may_use_another_machine(string paxi, bool isAllowed)
+    {
+        var settings = $$"""
+            admin = off
+            access.token = secret
+            access.users.replicas { token = secret, may = [replicate] }
+            access.users.operator { token = operator, may = [read, members] }
+            {{paxi}}
+
+            """;
+        await using var cluster = new TestCluster(1, settings) { Bootstraps = false };
+        await cluster.StartAsync(1);
+        var replica = cluster.Settings.Replicas[0];
+        var desk = Write("desk.hocon", $$"""
+            paxi { access.token = operator, address."1.1" = "{{replica.Remote}}" }
+            {{OtherMachine}}
+
+            """);
+        await using var channel = new AdminChannel(PaxiSettings.Load(desk, SettingsOverrides.None));
+        var connection = await channel.ConnectAsync(replica, s_timeout, CancellationToken.None);
+
+        var refusal = await Record.ExceptionAsync(() => connection.AskAsync<BootstrapAnswer>(
+            AdminOperation.Bootstrap, BootstrapRequest.Instance, s_timeout, CancellationToken.None));
+
+        Assert.True(isAllowed ? refusal is null : refusal is AdminException { Outcome: AdminOutcome.Forbidden });
+        await cluster.BootstrapAsync(cluster[1]);
+
+        // The header marks the request as one from another machine.
+        using var http = new HttpClient();
+        http.DefaultRequestHeaders.Add("Authorization", "Bearer operator");
+        http.DefaultRequestHeaders.Add("X-Forwarded-For", "192.0.2.7");
+        foreach (var path in (string[])["/members?remove=1.9", "/members?leader=1.1", "/_paxi/quota?size=1g"])
+        {
+            using var answer = await http.PostAsync(new Uri(replica.Rest!, path), null);
+            var body = await answer.Content.ReadAsStringAsync();
+            Assert.True(isAllowed == (answer.StatusCode != HttpStatusCode.Forbidden), $"{path}: {body}");
+        }
     }
 
     [Theory]

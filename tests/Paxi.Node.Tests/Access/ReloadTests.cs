@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
 using Paxi.Node.Tests.Cli;
 using Paxi.Tests;
@@ -48,6 +49,19 @@ public sealed class ReloadTests : CommandLineSpec
 
         Assert.Equal((endsCalls, endsStreams, false), (call, stream, replica));
         Assert.Empty(_warnings);
+    }
+
+    [Fact]
+    public void Members_for_anonymous_callers_restricts_changes_to_the_own_machine()
+    {
+        var changes = MemberChanges.Follow(Reference.Section(), _access);
+        Assert.Equal(MemberChangeAccess.On, changes());
+
+        Write("own.hocon", _text + "\npaxi.access.anonymous = [members]\n");
+        _access.Reload();
+
+        Assert.Empty(_warnings);
+        Assert.Equal(MemberChangeAccess.Local, changes());
     }
 
     [Fact]

@@ -307,6 +307,20 @@ public sealed class QuorumCheckTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task The_status_has_the_cluster_id_unless_the_replicas_disagree()
+    {
+        var own = new Recorded { Cluster = "d00558e1c74d3a9b" };
+
+        Answer(own, own, null);
+        Assert.Equal("cluster ID d00558e1c74d3a9b", (await RunAsync("status")).Out.Split('\n')[1]);
+        Assert.Equal(own.Cluster, (await RunAsync("status --json")).Json.GetProperty("cluster_id").GetString());
+
+        Answer(own, own, own with { Cluster = "d00574d3c74d3a9b" });
+        Assert.Empty((await RunAsync("status")).Out.Split('\n')[1]);
+        Assert.Null((await RunAsync("status --json")).Json.GetProperty("cluster_id").GetString());
+    }
+
+    [Fact]
     public async Task Only_the_check_fails_without_a_quorum()
     {
         Answer(new(), null, null);

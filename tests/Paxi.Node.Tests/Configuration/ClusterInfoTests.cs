@@ -45,6 +45,19 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     }
 
     [Fact]
+    public void Emulated_round_trips_are_optional_and_bounded()
+    {
+        var json = (Told() with { EmulatedRoundTrips = Regions.Parse("C,O,V").RoundTripMilliseconds }).ToJson();
+        var info = ClusterInfo.Parse(json)!;
+
+        Assert.Equal(
+            [0, 49, 0, 11, 0], Enumerable.Range(0, 5).Select(to => info.EmulatedRoundTrip(2, to).Milliseconds));
+        Assert.Equal(TimeSpan.Zero, ClusterInfo.Parse(Told().ToJson())!.EmulatedRoundTrip(1, 2));
+        Assert.Null(ClusterInfo.Parse((Told() with { EmulatedRoundTrips = [[0, 1], [1]] }).ToJson()));
+        Assert.Null(ClusterInfo.Parse((Told() with { EmulatedRoundTrips = [[0, 1001], [1001, 0]] }).ToJson()));
+    }
+
+    [Fact]
     public void A_saved_description_keeps_its_own_keys_and_loses_the_fields_that_no_longer_exist()
     {
         const string Sample = """

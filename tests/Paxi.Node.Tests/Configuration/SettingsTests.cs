@@ -179,7 +179,7 @@ public sealed class SettingsTests : ConfigurationFiles
     [InlineData("quorum { q3x4y5 = 1 }", "paxi.quorum.q3x4y5 is not a known setting; the known settings are q1, q2 (test.hocon:7)")]
     [InlineData("admin = maybe", "paxi.admin = maybe: it must be on or off (test.hocon:7)")]
     [InlineData("journal = tape", "paxi.journal = tape: it must be disk or memory (test.hocon:7)")]
-    [InlineData("epochs.changes = yes", "paxi.epochs.changes = yes: it must be off, local or on (test.hocon:7)")]
+    [InlineData("epochs.changes = yes", "paxi.epochs.changes = yes: it must be auto, off, local or on (test.hocon:7)")]
     [InlineData("data = null", "paxi.data = null: it must be a string (test.hocon:7)")]
     [InlineData("batch.pipeline = null", "paxi.batch.pipeline = null: it must be a whole number of at least 1 (test.hocon:7)")]
     [InlineData("grid.fn = few", "paxi.grid.fn = few: it must be a whole number from -1 to 63 (test.hocon:7)")]

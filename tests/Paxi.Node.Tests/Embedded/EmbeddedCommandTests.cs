@@ -375,6 +375,8 @@ public sealed class EmbeddedCommandTests : CommandLineSpec
     [InlineData("local", true, false, true)]
     [InlineData("on", false, false, true)]
     [InlineData("on", true, false, false)]
+    [InlineData("auto", false, false, true)]
+    [InlineData("auto", true, false, true)]
     public async Task The_replica_applies_epochs_changes(
         string setting, bool hasUsers, bool forbidsLocal, bool forbidsOthers)
     {

@@ -1,10 +1,15 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Akka.Actor;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Node.Tests.Cli;
 using Paxi.TestKit.Ports;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -45,6 +50,51 @@ public sealed class RegionsTests : CommandLineSpec
         Assert.Equal(none, RunSubcommands.WithZoneForEach(regions, none, isSample: false));
         var fromVirginia = Enumerable.Range(1, 5).Select(to => regions.RoundTrip(1, to).TotalMilliseconds);
         Assert.Equal([0, 156, 80, 60, 0], fromVirginia);
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_client_that_names_its_zone_needs_a_round_trip_to_another_region()
+    {
+        var ports = FreePorts.Take(2);
+        var settings = PaxiSettings.Parse("test", $$"""
+            paxi {
+              journal = memory
+              address."1.1" = "akka.tcp://paxi@127.0.0.1:{{ports[0]}}"
+              address."2.1" = "akka.tcp://paxi@127.0.0.1:{{ports[1]}}"
+            }
+            """, SettingsOverrides.None);
+        var console = new RecordingConsole();
+        using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        var running = NodeHost.RunUpAsync(settings, Regions.Parse("C,V"), console, stop.Token);
+        try
+        {
+            await Polling.Default.UntilAsync(
+                () => console.Lines.Any(static line => line.StartsWith("ready", StringComparison.Ordinal)));
+
+            // The replica in Virginia answers these reads alone, so only the client can delay them.
+            await using var client = PaxiClient.Connect(
+                $"127.0.0.1:{ports[1]},zone=1,read=any,learn-members=false,timeout=60s");
+            await Polling.Default.UntilAsync(async () =>
+                (await client.SendAsync(new Get("key"), stop.Token)).Outcome == Outcome.Done && await HasIdAsync());
+            for (var reads = 0; reads < 10; reads++)
+            {
+                var began = Stopwatch.GetTimestamp();
+                await client.GetAsync("key", stop.Token);
+
+                // A timer never fires early, so this holds on a machine of any speed.
+                Assert.InRange(Stopwatch.GetElapsedTime(began).TotalMilliseconds, 59, double.MaxValue);
+            }
+
+            // The client learns the round trips together with the IDs of the replicas.
+            async Task<bool> HasIdAsync() => (await client.Actor.Ask<RoleStatus>(StatusQuery.Instance, stop.Token))
+                .Values.Any(static pair => pair is { Key: "asks", Value: "2.1" });
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await running;
+        }
     }
 
     [Fact]

@@ -61,7 +61,7 @@ public sealed class RestFixture : IAsyncLifetime
         await _system.Terminate();
     }
 
-    internal MembersEndpoint MembersEndpoint(MemberChangeAccess changes) => new(Access(admin: false), changes);
+    internal MembersEndpoint MembersEndpoint(MemberChangeAccess changes) => new(Access(admin: false), () => changes);
 
     /// <summary>Sends the bytes of one request and returns those of the answer.</summary>
     public async Task<RawAnswer> ExchangeAsync(string request, int? port = null)
@@ -115,10 +115,10 @@ public sealed class RestFixture : IAsyncLifetime
         security ??= new RestSecurity(ControlOf(AccessRules.Off), null, new Refused("rest", static _ => { }));
         var access = Access(admin);
         var handler = new RestHandler(
-            new KeyValueEndpoint(client, read, hasSlots: true), new AdminEndpoint(access, client), new MembersEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Local), new OwnerEndpoint(access),
+            new KeyValueEndpoint(client, read, hasSlots: true), new AdminEndpoint(access, client), new MembersEndpoint(access, () => admin ? MemberChangeAccess.On : MemberChangeAccess.Local), new OwnerEndpoint(access),
             new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), new KeysEndpoint(access),
-            new QuotaEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Off),
-            new PlacementEndpoint(access, Actors.Configuration.Reference.Section()),
+            new QuotaEndpoint(access, () => admin ? MemberChangeAccess.On : MemberChangeAccess.Off),
+            new PlacementEndpoint(access, Actors.Configuration.Reference.Section(), static () => MemberChangeAccess.Local),
             new FloorsEndpoint(access, Actors.Configuration.Reference.Section()), security.Guard)
         {
             Page = new PageEndpoint(_replica!, _ => Task.FromResult<AdminEndpoint?>(new(access, client))),

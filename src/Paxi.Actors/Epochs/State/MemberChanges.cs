@@ -2,6 +2,7 @@ using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Epochs;
@@ -26,8 +27,22 @@ internal enum MemberChangeAccess
 /// </summary>
 internal static class MemberChanges
 {
+    private const string Key = "epochs.changes";
+    private const string Auto = "auto";
+
+    /// <summary>Returns who may request a change at each moment. A reload of the users can change that.</summary>
+    /// <param name="paxi">The section <c>paxi</c>.</param>
+    /// <param name="control">The rules by which the port checks permissions; null if it checks none.</param>
+    public static Func<MemberChangeAccess> Follow(Config paxi, AccessControl? control)
+    {
+        var configured = Read(paxi);
+        var followsUsers = paxi.GetString(Key, Auto) == Auto;
+        return () => followsUsers && control is { AuthenticatesOperators: true } ? MemberChangeAccess.On : configured;
+    }
+
+    /// <summary>Returns who may request a change if no users are defined.</summary>
     /// <param name="paxi">The section <c>paxi</c>. Its <c>admin = on</c> implies <c>epochs.changes = on</c>.</param>
-    /// <exception cref="ConfigurationException">The setting is not off, local or on.</exception>
+    /// <exception cref="ConfigurationException">The setting is not auto, off, local or on.</exception>
     public static MemberChangeAccess Read(Config paxi)
     {
         ArgumentNullException.ThrowIfNull(paxi);
@@ -36,24 +51,24 @@ internal static class MemberChanges
             return MemberChangeAccess.On;
         }
 
-        return paxi.GetString("epochs.changes", "local") switch
+        return paxi.GetString(Key, Auto) switch
         {
             "off" => MemberChangeAccess.Off,
-            "local" => MemberChangeAccess.Local,
+            "local" or Auto => MemberChangeAccess.Local,
             "on" => MemberChangeAccess.On,
-            var word => throw new ConfigurationException($"paxi.epochs.changes = {word}: it must be off, local or on"),
+            var word => throw new ConfigurationException($"paxi.{Key} = {word}: it must be auto, off, local or on"),
         };
     }
 
     /// <summary>Whether the client of a connection may change the members.</summary>
-    /// <param name="access">The result of <see cref="Read"/>.</param>
+    /// <param name="access">The result of <see cref="Follow"/>.</param>
     /// <param name="asker">The connection's remote address; null if it is unknown, which counts as remote.</param>
     public static bool Allows(this MemberChangeAccess access, IPAddress? asker) =>
         access == MemberChangeAccess.On
         || (access == MemberChangeAccess.Local && asker is not null && LocalMachine.Has(asker));
 
     /// <summary>Whether an actor may change the members.</summary>
-    /// <param name="access">The result of <see cref="Read"/>.</param>
+    /// <param name="access">The result of <see cref="Follow"/>.</param>
     /// <param name="host">
     /// The host in the sender's address; null for an actor of this process. A remote message without a sender appears
     /// to come from Akka's local dead letters, so the caller must refuse such messages first.

@@ -39,6 +39,9 @@ internal readonly record struct Member(ReplicaId Id, Address Address)
 {
     private const ushort UnknownZone = ushort.MaxValue;
 
+    /// <summary>The emulated time that a message takes in each direction. It is zero on a real network.</summary>
+    public TimeSpan Delay { get; init; }
+
     public bool HasId => Id.Zone != UnknownZone;
 
     /// <summary>Stands for the ID of a contact point until the cluster has reported it.</summary>

@@ -171,8 +171,12 @@ internal sealed class MemberTable(ImmutableArray<Member> configured, MemberOptio
             .ThenBy(one => (uint)given.FindIndex(other => other.Address == one.Address))];
         var zone = options.Zone ?? (SeeksNearestZone ? NearestZone(members) : FirstZone());
         zone = members.Exists(one => one.Id.Zone == zone) ? zone : members[0].Id.Zone;
-        return [.. members.OrderBy(one => one.Id.Zone != zone)];
+        return [.. members.OrderBy(one => one.Id.Zone != zone).Select(one => one with { Delay = DelayTo(one.Id) })];
     }
+
+    /// <summary>Only a client that names its zone has a place among emulated regions.</summary>
+    private TimeSpan DelayTo(ReplicaId replica) =>
+        options.Zone is { } own && Info is not null ? Info.EmulatedRoundTrip(own, replica.Zone) / 2 : TimeSpan.Zero;
 
     private Address NameAt(Address contact) => _names.GetValueOrDefault(contact, contact);
 

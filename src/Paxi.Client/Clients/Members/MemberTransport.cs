@@ -16,6 +16,9 @@ internal sealed class MemberTransport : IClientTransport
     /// <summary>With a connection string, it is empty until the contact points are resolved.</summary>
     private ImmutableArray<Member> _members = [];
 
+    /// <summary>Null until a member has a delay.</summary>
+    private EmulatedDistances? _distances;
+
     private MemberTransport(AkkaTransport remote, ImmutableArray<ReplicaId> replicas, MemberOptions options)
     {
         (Remote, _options) = (remote, options);
@@ -44,6 +47,7 @@ internal sealed class MemberTransport : IClientTransport
     /// <param name="timeout">The default timeout of a command.</param>
     public void Start(IActorContext parent, TimeSpan timeout)
     {
+        _distances = null;
         Use(_configured[0].HasId ? _configured : []);
         if (Voters is not null)
         {
@@ -56,9 +60,17 @@ internal sealed class MemberTransport : IClientTransport
     }
 
     /// <summary>Switches to a new list.</summary>
+    /// <param name="members">The new list.</param>
+    /// <param name="parent">The context of the client actor.</param>
     /// <returns>For each replica of the previous list, its index in the new one, or -1.</returns>
-    public int[] Replace(ImmutableArray<Member> members)
+    public int[] Replace(ImmutableArray<Member> members, IActorContext parent)
     {
+        if (members.Any(static member => member.Delay > TimeSpan.Zero))
+        {
+            _distances ??= new EmulatedDistances(Remote, parent);
+        }
+
+        _distances?.Use(members);
         List<Address> addresses = [.. members.Select(static member => member.Address)];
         int[] positions = _members.IsEmpty
             ? [.. _configured.Select(static _ => -1)]
@@ -68,7 +80,8 @@ internal sealed class MemberTransport : IClientTransport
     }
 
     /// <summary>Before the first list, requests are dropped. The sessions send them again when it arrives.</summary>
-    public void Send(ReplicaId to, ClientRequests requests, IActorRef from) => Remote.Send(to, requests, from);
+    public void Send(ReplicaId to, ClientRequests requests, IActorRef from) =>
+        ((IClientTransport?)_distances ?? Remote).Send(to, requests, from);
 
     public override string ToString() => string.Join(
         ' ', _members.Select(static member => member.HasId ? $"{member.Id}={member.Address}" : $"{member.Address}"));

@@ -85,7 +85,7 @@ internal sealed class ClientConnections
                 OnSaturated(connection, sessions, now);
                 return true;
             case MemberList list when isStarted:
-                var positions = ((MemberTransport)_transport).Replace(list.Members);
+                var positions = ((MemberTransport)_transport).Replace(list.Members, _actor);
                 sessions.OnReplicasChanged(list, positions, now);
                 return true;
             case MemberFinder.RefreshDue when isStarted:

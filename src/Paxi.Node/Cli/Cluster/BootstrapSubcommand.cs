@@ -30,8 +30,9 @@ internal static class BootstrapSubcommand
                 + "If the cluster exists, it changes nothing.",
                 "A single initial voter with seed nodes cannot know whether it has lost its disk while other members "
                 + "still run, so it needs --single-voter. Never put that option into a script that may run again.",
-                "Run it once, on the machine of an initial voter. It needs the permission members. Never put it into "
-                + "the start command of a service: after a start without the volumes, it would create an empty store.",
+                "Run it once. It needs the permission members. Without users, run it on the machine of an initial "
+                + "voter. Never put it into the start command of a service: after a start without the volumes, it "
+                + "would create an empty store.",
                 "Exit status: 0 the cluster exists, 1 none was created, 3 unknown; the command can be repeated.",
             ],
         };

@@ -16,9 +16,8 @@ internal static class MemberSubcommands
 {
     private static readonly string[] s_notes =
     [
-        "Only one membership change can run at a time. Run the command on the machine of a replica that remains a "
-        + "voter. It also works from other machines if the cluster has users, and sets "
-        + "paxi.epochs.changes = on.",
+        "Only one membership change can run at a time. It needs the permission members. Without users, run the "
+        + "command on the machine of a replica that remains a voter.",
         "Exit status: 0 the change is complete, 1 it was not made, 3 the outcome is unknown because the command timed "
         + "out or was interrupted.",
     ];

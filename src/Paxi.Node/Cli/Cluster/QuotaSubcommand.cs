@@ -29,8 +29,8 @@ internal static class QuotaSubcommand
         {
             Notes =
             [
-                "A change needs a majority of the voters. Run the command on a replica's machine, "
-                + "unless the cluster has users and sets paxi.epochs.changes = on.",
+                "A change needs a majority of the voters, and the permission members. Without users, run the command "
+                + "on a replica's machine.",
                 "Exit status: 0 success, 1 not changed, 3 unknown whether the change will complete.",
             ],
         };

@@ -21,8 +21,8 @@ internal static class TransferLeaderSubcommand
             Notes =
             [
                 "The protocol must have one leader, as paxos and raft do. In wpaxos, each key has its own owner.",
-                "The command finds the current leader and sends it the request. Run it on the leader's machine, unless "
-                + "the cluster has users and sets paxi.epochs.changes = on. A leader that gets SIGTERM transfers "
+                "The command finds the current leader and sends it the request. It needs the permission members. "
+                + "Without users, run it on the leader's machine. A leader that gets SIGTERM transfers "
                 + "its leadership automatically.",
                 "Exit status: 0 the replica is the leader, 1 nothing was changed, 2 ID is not a voter, 3 unknown "
                 + "whether the transfer will complete.",

@@ -29,7 +29,7 @@ internal static class UpgradeSubcommand
                 + "It names those that do not.",
                 "An upgraded cluster of paxos, raft or wpaxos keeps the earlier formats until you "
                 + "finish. Afterwards, no replica can be rolled back. Other protocols have nothing to finish.",
-                "Run it on a voter's machine, unless the cluster has users and sets paxi.epochs.changes = on.",
+                "It needs the permission members. Without users, run it on a voter's machine.",
                 "Exit status: 0 every voter runs this release and nothing is left to finish, 1 the upgrade is not "
                 + "finished or a voter does not answer, 3 unknown whether it is finished.",
             ],

@@ -16,7 +16,7 @@ internal static class PlacementSubcommand
         + "of a key wait for, and which zones may be down or lost. It also shows the home zones (steal.homes).",
         "apply changes the rules, grid.fz and grid.fn while clients keep running. A setting that the file omits keeps "
         + "its value. A list such as placement = [{ prefix = \"ca/\", zones = [1], fz = 0 }] replaces all rules.",
-        "Run apply on a voter's machine, unless the cluster has users and sets paxi.epochs.changes = on.",
+        "apply needs the permission members. Without users, run it on a voter's machine.",
         "Exit status: 0 success, 1 not changed, 2 the file is invalid, 3 unknown whether the change will complete.",
     ];
 

@@ -21,6 +21,11 @@ internal static class StatusScreen
         context.Out.WriteLine(Styled.Wrap(context, string.Create(CultureInfo.InvariantCulture,
             $"{Styled.Text(context, status.Algorithm, "bold")}, {status.Answering} of {replicas} replicas answer, "
                 + $"{Leader(context, status)}{Epoch(status)}")));
+        if (status.ClusterId is { } clusterId)
+        {
+            context.Out.WriteLine($"cluster ID {ValueText.Escape(clusterId)}");
+        }
+
         context.Out.WriteLine();
         if (status.HasOwners)
         {
@@ -162,6 +167,7 @@ internal static class StatusScreen
         JsonLine.Print(context.Out, json =>
         {
             json.WriteString("algorithm", status.Algorithm);
+            json.WriteString("cluster_id", status.ClusterId);
             json.WriteString("leader", status.Leader?.ToString());
             json.WriteString("ballot", status.Ballot?.ToString());
             GroupsScreen.WriteJson(json, status);
