@@ -49,6 +49,27 @@ internal sealed class EmbeddedActors(ActorSystem system)
     public static bool HasTakenLinks(ExtendedActorSystem system) =>
         HasParent(system) && TypeOf(system, ActorNames.Links) is { } type && type != typeof(Forwarder);
 
+    /// <summary>Whether an application has the actor at a path that Paxi's actors have in other systems.</summary>
+    /// <param name="path">A child of <c>/user</c> or of <c>/user/paxi</c>, with or without a UID.</param>
+    public static bool IsApplications(ExtendedActorSystem system, string path)
+    {
+        if (TypeOf(system, Name) is not { } parent)
+        {
+            return false;
+        }
+
+        var hasParent = parent == typeof(Parent);
+        if (path.StartsWith($"/user/{Name}/", StringComparison.Ordinal))
+        {
+            return !hasParent;
+        }
+
+        var name = path["/user/".Length..].Split('#')[0];
+        return hasParent
+            ? TypeOf(system, name) != typeof(Forwarder)
+            : name is not (ActorNames.Links or ActorNames.Replica);
+    }
+
     private static Type? TypeOf(ExtendedActorSystem system, string name) =>
         (system.Guardian.GetChild([name]) as ActorRefWithCell)?.Underlying?.Props?.Type;
 

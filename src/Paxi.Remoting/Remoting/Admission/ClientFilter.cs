@@ -46,6 +46,9 @@ internal sealed partial class ClientFilter(
 
     private const int MaxPathLength = 512;
 
+    /// <summary>Akka neither generates this name nor lets an application choose it.</summary>
+    private const string NoActor = "/user/$no-actor";
+
     /// <summary>The subject is copied now, because the connection disposes of its certificate.</summary>
     private readonly string? _certificateSubject = shown?.Subject;
     private readonly CommandFilter _commands = new(access, caller);
@@ -107,6 +110,9 @@ internal sealed partial class ClientFilter(
             _ =>
                 throw new WireFormatException($"a message '{payload.Manifest}' of the serializer {payload.Serializer}"),
         };
+
+        // A client that searches for Paxi's actors needs Akka's answer that none is there.
+        path = EmbeddedActors.IsApplications((ExtendedActorSystem)system, path) ? NoActor : path;
         return (passed is { } some ? (path, some) : null, answer);
     }
 
@@ -160,7 +166,7 @@ internal sealed partial class ClientFilter(
         return identify with { Bytes = writer.WrittenMemory };
     }
 
-    /// <summary>Matches the paths of Paxi's actors, and none of an application's.</summary>
+    /// <summary>Matches the paths that Paxi's actors can have.</summary>
     [GeneratedRegex(@"^/user(/paxi)?/(links|replica|roster)(#-?[0-9]{1,19})?\z", RegexOptions.CultureInvariant)]
     private static partial Regex RecipientPattern();
 

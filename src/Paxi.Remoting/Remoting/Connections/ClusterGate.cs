@@ -82,19 +82,23 @@ internal sealed class ClusterGate(
     public (Address Address, ulong Hash) PeerAccess => (remote, _state.PeerAccessHash);
 
     /// <summary>Null unless the peer is of another cluster.</summary>
-    public ForeignPeer? Foreign => _foreign;
+    public ForeignPeer? Foreign => HasVerifiedAddress ? _foreign : null;
+
+    /// <summary>A client can claim any address, so its connection says nothing about the process there.</summary>
+    private bool HasVerifiedAddress => isDialled || IsTrusted;
 
     /// <summary>Whether the system has no application's traffic, so that the whole connection is Paxi's.</summary>
     private bool IsExclusive => _ids.IsNode || _access.IsClientAlone;
 
     /// <summary>The peer's cluster ID; 0 if it reports none, or if the connection leads to another address.</summary>
-    public ulong ReportedBy(Address peer) => PeerInfo.NameOf(peer) == PeerInfo.NameOf(remote) ? _state.Peer : 0;
+    public ulong ReportedBy(Address peer) =>
+        HasVerifiedAddress && PeerInfo.NameOf(peer) == PeerInfo.NameOf(remote) ? _state.Peer : 0;
 
     public bool IsOtherProcess(string name, int uid)
     {
         lock (_lock)
         {
-            return _hasHandshake && (int)_uid != uid && PeerInfo.NameOf(remote) == name;
+            return HasVerifiedAddress && _hasHandshake && (int)_uid != uid && PeerInfo.NameOf(remote) == name;
         }
     }
 
@@ -316,7 +320,7 @@ internal sealed class ClusterGate(
                 _isOnAkkasTransport = _received is null && handshake is { Cookie.Length: 0 };
             }
 
-            if (isDialled || IsTrusted)
+            if (HasVerifiedAddress)
             {
                 _ids.FindLinks(remote)?.IsNeeded = _isOnAkkasTransport;
             }
