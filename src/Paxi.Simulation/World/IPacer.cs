@@ -9,6 +9,9 @@ internal interface IPacer
     /// <summary>Queues work for the world's thread. Any thread may call this.</summary>
     void Post<T>(T state, Action<T> work);
 
+    /// <summary>Makes the world run if the caller blocks next, on a task that only the world can end.</summary>
+    void PrepareForWait();
+
     /// <summary>Runs the posted work, and returns the virtual time in ticks that the next step must not pass.</summary>
     long BeginStep();
 

@@ -114,6 +114,8 @@ internal sealed class Pacer(TestContext context) : IPacer
         context.Resume();
     }
 
+    public void PrepareForWait() => context.Install();
+
     public long BeginStep()
     {
         if (_isStopped)

@@ -46,6 +46,7 @@ internal sealed class SimulatedClientRuntime : ClientRuntime
         else
         {
             _system.World.Adopt();
+            _system.World.Pacer?.PrepareForWait();
             RecordAndAdd(command);
         }
 

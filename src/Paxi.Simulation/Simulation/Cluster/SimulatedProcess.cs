@@ -49,6 +49,7 @@ public sealed class SimulatedProcess
 
         var ended = new TaskCompletionSource();
         System.World.Adopt();
+        System.World.Pacer?.PrepareForWait();
         System.Post(() => _ = RunAsync(code, ended), _context);
         return ended.Task;
     }
