@@ -43,29 +43,10 @@ internal sealed class MirrorListener : IAsyncDisposable
 
     private async Task ListenAsync(IAsyncEnumerable<MirrorSnapshot> mirror)
     {
-        var entries = new SortedDictionary<string, StoreEntry>(StringComparer.Ordinal);
-        var revisions = new Dictionary<string, long>();
+        var checks = new SnapshotChecks();
         await foreach (var snapshot in mirror)
         {
-            foreach (var change in snapshot.Changes)
-            {
-                var previous = entries.GetValueOrDefault(change.Key);
-                Assert.Equal(previous?.ModRevision, change.Previous?.ModRevision);
-                Assert.Equal(previous?.Text, change.Previous?.Text);
-                Assert.True(
-                    snapshot.State == MirrorState.Reset || change.Revision > revisions.GetValueOrDefault(change.Key),
-                    $"{change.Key} went back to revision {change.Revision}");
-                revisions[change.Key] = change.Revision;
-                entries.Remove(change.Key);
-                if (change.Entry is { } entry)
-                {
-                    entries[change.Key] = entry;
-                }
-            }
-
-            Assert.Equal(
-                entries.Values.Select(static entry => (entry.Key, entry.ModRevision, entry.Text)),
-                snapshot.Entries.Values.Select(static entry => (entry.Key, entry.ModRevision, entry.Text)));
+            checks.Add(snapshot);
             Snapshots.Enqueue(snapshot);
         }
     }

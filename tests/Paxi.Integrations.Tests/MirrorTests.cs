@@ -17,6 +17,8 @@ public sealed class MirrorTests
 
     [Theory]
     [MemberData(nameof(Deployed))]
+    [InlineData("wankeeper")]
+    [InlineData("vpaxos")]
     public async Task AMirrorBeginsWithTheKeysAndFollowsThem(string protocol)
     {
         await using var replica = await StartAsync(protocol, "b=1 a=1 gone=1 gone");
@@ -102,6 +104,20 @@ public sealed class MirrorTests
         Assert.Contains("Reset p/a=1 p/b=other", mirror.Snapshots.Select(MirrorListener.Show));
         await WriteAsync(restored, "later=again");
         await mirror.UntilAsync("Ready p/a=1 p/b=other p/later=again");
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    public async Task AMirrorContinuesAfterTheRevisionsOfARestore(string protocol)
+    {
+        await using var replica = await StartAsync(protocol, "a=1 gone=1");
+        await using var mirror = new MirrorListener(replica.Client, Prefix);
+        await mirror.UntilAsync("Ready p/a=1 p/gone=1");
+
+        Assert.Equal(Outcome.Done, (await replica.Client.SendAsync(new BumpRevision(1_000_000))).Outcome);
+        await WriteAsync(replica, "a=2 gone");
+        await mirror.UntilAsync("Ready p/a=2");
     }
 
     [Fact]
