@@ -107,17 +107,13 @@ internal sealed class MirrorWatch : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _store.Runtime.Cancel(_ended);
+
         // An enumerator cannot be disposed of while it moves.
-        await Cancel().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_nextBatch ?? Task.CompletedTask, _check.Scanning ?? Task.CompletedTask)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _batches.DisposeAsync().ConfigureAwait(false);
         _ended.Dispose();
-    }
-
-    /// <returns>A task that ends when no read is in flight.</returns>
-    private Task Cancel()
-    {
-        _ended.Cancel();
-        return Task.WhenAll(_nextBatch ?? Task.CompletedTask, _check.Scanning ?? Task.CompletedTask);
     }
 
     private Task AddStateAsync(WatchBatch page)

@@ -86,8 +86,8 @@ internal sealed class WatchManager(StoreClientBase store)
         if (options.FromRevision > 0 && !range.IsSingle)
         {
             throw StoreRefusedException.Of(StoreFault.NoOrder,
-                "the protocol has no total order, so a watch of a range cannot begin at a revision; watch from now on, "
-                + "and then scan (docs/concepts/per-object-store.md)");
+                "the protocol has no total order, so a watch of a range cannot begin at a revision; to load keys and "
+                + "follow their changes, use MirrorAsync (docs/guides/coordination.md)");
         }
 
         var watch = await BeginAsync(new PerKeyWatchReader(store, range, options, Bounds)).ConfigureAwait(false);
