@@ -13,7 +13,7 @@ public sealed class ClientReachTests(RuledReplica replica) : IClassFixture<Ruled
     public async Task It_does_not_reach_an_actor_of_the_application_that_has_a_name_of_Paxi()
     {
         replica.Node.System.ActorOf(Props.Empty, "roster");
-        await using var caller = StartCaller();
+        await using var caller = StartCaller(replica.Node);
 
         Assert.Null(await IdentifyAsync(caller, "user/roster"));
         Assert.NotNull(await IdentifyAsync(caller, "user/paxi/roster"));
@@ -21,9 +21,19 @@ public sealed class ClientReachTests(RuledReplica replica) : IClassFixture<Ruled
     }
 
     [Fact]
+    public async Task It_reaches_no_actor_of_a_node_in_which_Paxi_has_started_nothing()
+    {
+        await using var node = new SecureNode(replica.Authority.Issue("replica"), RuledReplica.Rules);
+        node.System.ActorOf(Props.Empty, "replica");
+        await using var caller = StartCaller(node);
+
+        Assert.Null(await IdentifyAsync(caller, "user/replica"));
+    }
+
+    [Fact]
     public async Task Its_cluster_id_is_not_taken_for_that_of_the_address_that_it_claims()
     {
-        await using var caller = StartCaller();
+        await using var caller = StartCaller(replica.Node);
         ClusterIds.Of(caller.System).SetOwn(9);
 
         await IdentifyAsync(caller, "user/paxi/roster");
@@ -33,13 +43,13 @@ public sealed class ClientReachTests(RuledReplica replica) : IClassFixture<Ruled
         Assert.False(ids.IsForeign(caller.Address));
     }
 
-    private SecureNode StartCaller() => new(
+    private SecureNode StartCaller(SecureNode node) => new(
         replica.Authority.Issue("somebody"), "paxi.access.token = of-reader",
-        [replica.Node.Ports[0], .. FreePorts.Take(1)], index: 1);
+        [node.Ports[0], .. FreePorts.Take(1)], index: 1);
 
-    private async Task<IActorRef?> IdentifyAsync(SecureNode caller, string path)
+    private static async Task<IActorRef?> IdentifyAsync(SecureNode caller, string path)
     {
-        var selection = caller.System.ActorSelection($"{replica.Node.Address}/{path}");
+        var selection = caller.System.ActorSelection($"{caller.Settings.Replicas[0].Remote}/{path}");
         return (await selection.Ask<ActorIdentity>(new Identify(null), SecureNode.WaitTimeout)).Subject;
     }
 }

@@ -51,14 +51,10 @@ internal sealed class EmbeddedActors(ActorSystem system)
 
     /// <summary>Whether an application has the actor at a path that Paxi's actors have in other systems.</summary>
     /// <param name="path">A child of <c>/user</c> or of <c>/user/paxi</c>, with or without a UID.</param>
-    public static bool IsApplications(ExtendedActorSystem system, string path)
+    /// <param name="hostsReplica">Whether Paxi has started a replica in that system.</param>
+    public static bool IsApplications(ExtendedActorSystem system, string path, bool hostsReplica)
     {
-        if (TypeOf(system, Name) is not { } parent)
-        {
-            return false;
-        }
-
-        var hasParent = parent == typeof(Parent);
+        var hasParent = HasParent(system);
         if (path.StartsWith($"/user/{Name}/", StringComparison.Ordinal))
         {
             return !hasParent;
@@ -67,7 +63,7 @@ internal sealed class EmbeddedActors(ActorSystem system)
         var name = path["/user/".Length..].Split('#')[0];
         return hasParent
             ? TypeOf(system, name) != typeof(Forwarder)
-            : name is not (ActorNames.Links or ActorNames.Replica);
+            : !hostsReplica || name is not (ActorNames.Links or ActorNames.Replica);
     }
 
     private static Type? TypeOf(ExtendedActorSystem system, string name) =>

@@ -52,6 +52,7 @@ internal sealed partial class ClientFilter(
     /// <summary>The subject is copied now, because the connection disposes of its certificate.</summary>
     private readonly string? _certificateSubject = shown?.Subject;
     private readonly CommandFilter _commands = new(access, caller);
+    private readonly ClusterIds _ids = ClusterIds.Of(system);
 
     /// <summary>Null in a replica. In a client, the reason for which a replica has denied its token.</summary>
     private string? ReceivedDenial { get; init; }
@@ -112,7 +113,7 @@ internal sealed partial class ClientFilter(
         };
 
         // A client that searches for Paxi's actors needs Akka's answer that none is there.
-        path = EmbeddedActors.IsApplications((ExtendedActorSystem)system, path) ? NoActor : path;
+        path = IsApplications(path) ? NoActor : path;
         return (passed is { } some ? (path, some) : null, answer);
     }
 
@@ -172,6 +173,9 @@ internal sealed partial class ClientFilter(
 
     [GeneratedRegex(@"^(/[A-Za-z0-9_$+~.:&=,;!*'()%-]+)*(#-?[0-9]{1,19})?\z", RegexOptions.CultureInvariant)]
     private static partial Regex SenderPattern();
+
+    private bool IsApplications(string path) =>
+        !_ids.IsNode && EmbeddedActors.IsApplications((ExtendedActorSystem)system, path, _ids.HostsReplica);
 
     private (AkkaPayload? Passed, AkkaPayload? Answer) CheckControlMessage(AkkaPayload payload) =>
         Decode(payload) switch
