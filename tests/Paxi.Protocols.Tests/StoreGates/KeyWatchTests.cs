@@ -73,7 +73,7 @@ public sealed class KeyWatchTests
         using var store = new StoreCluster("wpaxos", s_twoZones);
         var watcher = new KeyListener(store.Cluster, KeyRange.All, wantsPrevious: true);
         var random = new Random(1);
-        foreach (var node in new[] { "2.3", "2.2", "2.1", "2.3" }.Select(id => store.Cluster.Node(id)))
+        foreach (var node in ((string[])["2.3", "2.2", "2.1", "2.3"]).Select(id => store.Cluster.Node(id)))
         {
             WriteForSeconds(3);
             node.Crash();
