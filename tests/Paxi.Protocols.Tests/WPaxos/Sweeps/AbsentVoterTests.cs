@@ -210,7 +210,9 @@ public sealed class AbsentVoterTests : SweepScenario
         Do("1.1", new Set("k/.lock/state", LockRecord.AtFloor(7).ToBytes()));
         Until(() => Sweeps == 1);
         Done(client.Execute(new Set("k", Value())));
-        Until(() => batches.Sum(static batch => batch.Changes.Count) == 4);
+
+        // A released lock counts as absent, so neither its record nor its erasure is a change.
+        Until(() => batches.Sum(static batch => batch.Changes.Count) == 2);
         Assert.DoesNotContain(batches, static batch => batch.HasGap || batch.Changes.Any(static one => one.HasGap));
     }
 
