@@ -16,12 +16,19 @@ public sealed class Dispatcher(IPaxiClient paxi, TimeProvider time, string name)
             {
                 await DispatchAsync(leadership, ended.Token);
             }
-            catch (Exception fault) when (fault is PaxiException or OperationCanceledException)
+            catch (OperationCanceledException)
             {
-                // The leadership is lost, or the store is out of reach. Another process may do better.
+                // The leadership is lost, or the service is stopping.
+            }
+            catch (PaxiException fault) when (fault is PaxiUnknownOutcomeException || IsOutage(fault.FailureKind))
+            {
+                // Another process may reach the store. Any other refusal would only repeat itself.
             }
         }
     }
+
+    private static bool IsOutage(FailureKind kind) =>
+        kind is FailureKind.NoQuorum or FailureKind.TimedOut or FailureKind.Unavailable or FailureKind.Overloaded;
 
     private async Task DispatchAsync(ILeadership leadership, CancellationToken ended)
     {
