@@ -79,7 +79,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
             timeout.CancelAfter(source.LoadTimeout);
 
             // One replica's copy may lack any key, so it suffices only for an application that can start without them.
-            var scanning = source.Optional && _published is null
+            var scanning = source.Optional
                 ? ScanOrCopyAsync(client, timeout.Token)
                 : ScanCompletelyAsync(client, timeout.Token);
             var (snapshot, obstacle) = scanning.WaitAsync(timeout.Token).GetAwaiter().GetResult();
@@ -142,10 +142,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
                 await foreach (var snapshot in mirror.FollowAsync(_published, stopped).ConfigureAwait(false))
                 {
                     failures = snapshot.State == MirrorState.Ready ? 0 : failures;
-                    if (snapshot.Changes.Count > 0)
-                    {
-                        ReloadIf(Publish(snapshot, stopped));
-                    }
+                    ReloadIf(Publish(snapshot, stopped));
                 }
             }
             catch (Exception fault)
@@ -206,18 +203,47 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     private async Task<Scanned> ScanCompletelyAsync(IPaxiClient client, CancellationToken cancellation) =>
         new(await ScanAsync(client, ReadMode.Log, cancellation).ConfigureAwait(false));
 
-    /// <summary>Returns one replica's copy; null if it cannot be read, or if the store has a total order.</summary>
+    /// <summary>
+    /// Returns the current keys with what is newer in one replica's copy. Returns null if that cannot be read, or if
+    /// the store has a total order.
+    /// </summary>
     private async Task<MirrorSnapshot?> ScanLocallyAsync(IPaxiClient client, CancellationToken cancellation)
     {
         try
         {
             var copy = await ScanAsync(client, ReadMode.Any, cancellation).ConfigureAwait(false);
-            return copy.Revision == StoreResult.NoRevision ? copy : null;
+            if (copy.Revision != StoreResult.NoRevision)
+            {
+                return null;
+            }
+
+            return _published is { } last
+                ? last.WithNewer(await StatesAsync(client, last, copy, cancellation).ConfigureAwait(false))
+                : copy;
         }
         catch (PaxiException)
         {
             return null;
         }
+    }
+
+    /// <summary>Only the revision of a key that the copy lacks shows whether it was deleted.</summary>
+    private async Task<List<KeyChange>> StatesAsync(
+        IPaxiClient client, MirrorSnapshot last, MirrorSnapshot copy, CancellationToken cancellation)
+    {
+        // A key that a ready mirror has not reported may have been deleted. The next mirror finds out.
+        var addsKeys = !source.ReloadOnChange || !last.History.WasReady;
+        var states = copy.Entries.Values.Where(entry => addsKeys || last.Entries.ContainsKey(entry.Key))
+            .Select(static entry => new KeyChange(entry.Key, entry.ModRevision, entry, null)).ToList();
+        foreach (var key in last.Entries.Keys.Where(key => !copy.Entries.ContainsKey(key)))
+        {
+            var read = await client.ScanPageAsync(new Scan(KeyRange.Of(key)) { Mode = ReadMode.Any }, cancellation)
+                .ConfigureAwait(false);
+            var entry = read.Entries is [var found] && LockEntries.IsShown(found) ? found : null;
+            states.Add(new KeyChange(key, read.Revision, entry, null));
+        }
+
+        return states;
     }
 
     private async Task<MirrorSnapshot> ScanAsync(IPaxiClient client, ReadMode mode, CancellationToken cancellation)
@@ -242,7 +268,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         while (page.HasMore);
 
         var state = mode == ReadMode.Any ? MirrorState.Stale : MirrorState.Ready;
-        return new MirrorSnapshot(state, entries, []) { Revision = MissingRevisions.Mark(scan.Revision) };
+        return MirrorSnapshot.After(_published, state, entries, [], MissingRevisions.Mark(scan.Revision));
     }
 
     /// <summary>Returns whether the configuration has changed. Readers take no lock, so they get a copy.</summary>

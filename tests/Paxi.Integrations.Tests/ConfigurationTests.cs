@@ -98,6 +98,47 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Trait("Category", "processes")]
+    public async Task WithoutCompleteScansAReloadTakesOnlyNewerKeysFromOneReplica(bool follows)
+    {
+        await using var quorum = await TestKit.InMemoryReplica.StartAsync(Protocols.ProtocolList.Find("wpaxos"));
+        await using var lagging = await TestKit.InMemoryReplica.StartAsync(Protocols.ProtocolList.Find("wpaxos"));
+        foreach (var key in new[] { "app/a", "app/b", "app/gone" })
+        {
+            await quorum.Client.PutAsync(new Put(key, "1"));
+            await lagging.Client.PutAsync(new Put(key, "1"));
+        }
+
+        await quorum.Client.PutAsync(new Put("app/a", "2"));
+        await quorum.Client.PutAsync(new Put("app/kept", "1"));
+        await lagging.Client.PutAsync(new Put("app/b", "2"));
+        await lagging.Client.DeleteAsync("app/gone");
+        var line = new Line(quorum.Client);
+        using var configuration = Build(source =>
+            (source.Client, source.Prefix, source.Optional, source.ReloadOnChange) = (line, "app", true, follows));
+
+        line.Intercept = command => command switch
+        {
+            { Mode: ReadMode.Any } => lagging.Client.SendAsync(command),
+            ScanKeys => Task.FromResult(Line.Lost),
+            _ => null,
+        };
+        configuration.Reload();
+        Assert.Equal("a=2 b=2 kept=1", Shown());
+        Assert.NotEmpty(_errors);
+        if (follows)
+        {
+            await lagging.Client.PutAsync(new Put("app/b", "3"));
+            await Eventually.TrueAsync(() => configuration["b"] == "3");
+            Assert.Equal("a=2 b=3 kept=1", Shown());
+        }
+
+        string Shown() => string.Join(' ', configuration.GetChildren().Select(static one => $"{one.Key}={one.Value}"));
+    }
+
     [Fact]
     public async Task AStoreThatRefusesWatchesIsPolled()
     {

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
@@ -12,6 +13,7 @@ namespace Paxi.Integrations.Tests;
 public sealed class MirrorTests
 {
     private const string Prefix = "p/";
+    private const string Record = "p/job/.lock/state";
 
     public static TheoryData<string> Deployed => ["paxos", "raft", "wpaxos"];
 
@@ -65,6 +67,11 @@ public sealed class MirrorTests
                 .Where(static one => one.State == MirrorState.Ready),
             static one => Assert.Equal("Ready p/a=2 p/new=1 p/same=1", MirrorListener.Show(one)));
         Assert.Equal(protocol != "wpaxos", mirror.Snapshots.Any(static one => one.State == MirrorState.Reset));
+        Assert.All(mirror.Snapshots.Last().Entries.Values, static entry =>
+        {
+            Assert.True(MemoryMarshal.TryGetArray(entry.Value, out var value));
+            Assert.Equal(value.Count, value.Array!.Length);
+        });
     }
 
     [Fact]
@@ -193,6 +200,84 @@ public sealed class MirrorTests
         Assert.All(Enumerable.Range(0, 9000), key => Assert.True(entries.ContainsKey($"p/{key}")));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task AMirrorIsNotReadyWithAFormerHolder(bool isHeld)
+    {
+        await using var quorum = await StartAsync("wpaxos", "a=1");
+        await using var lagging = await StartAsync("wpaxos", "a=1");
+        var (former, last) = (Held(fence: 1), isHeld ? Held(fence: 2) : Held(fence: 1).Released());
+        await WriteAsync(quorum, former, last, last with { Write = 2 });
+        await WriteAsync(lagging, former);
+        var line = new Line(quorum.Client);
+        line.Intercept = command => command.Mode == ReadMode.Any ? lagging.Client.SendAsync(command) : null;
+        await using var mirror = new MirrorListener(line, Prefix);
+        await Eventually.TrueAsync(() => !mirror.Snapshots.IsEmpty);
+        Assert.Equal(MirrorState.Stale, mirror.Snapshots.First().State);
+
+        // The watch would not report the quorum's last write, so the mirror must not wait for that.
+        await WriteAsync(lagging, last);
+        await Eventually.TrueAsync(() => mirror.Snapshots.Last().State == MirrorState.Ready);
+        var shown = mirror.Snapshots.Last().Entries.GetValueOrDefault(Record);
+        Assert.Equal(isHeld ? last.Fence : null, LockEntries.HolderOf(shown)?.Fence);
+    }
+
+    [Fact]
+    public async Task ANewWatchAtAReplicaThatLagsAppliesOnlyHigherRevisionsWhileScansFail()
+    {
+        await using var quorum = await StartAsync("wpaxos", "a=1 a=2 b=1 early=1 early kept=1 later=1");
+        await using var lagging = await StartAsync("wpaxos", "a=1 b=1 b=2 early=1 later=1 later");
+        var line = new Line(quorum.Client);
+        var last = await ((IPaxiClient)line).MirrorAsync(Prefix).FirstAsync();
+        line.Intercept = command =>
+            command.Mode == ReadMode.Any ? lagging.Client.SendAsync(command) : Task.FromResult(Line.Lost);
+        await using var mirror = Follow(line, last);
+        Assert.Equal("Stale p/a=2 p/b=2 p/kept=1", await NextAsync(mirror));
+        await WriteAsync(lagging, "a=2 new=1");
+        Assert.Equal("Stale p/a=2 p/b=2 p/kept=1 p/new=1", await NextAsync(mirror));
+
+        // The next replica has yet to execute a write and the delete that the mirror has reported.
+        await using var third = await StartAsync("wpaxos", "a=1 a=2 a=3");
+        line.Intercept = command =>
+            command.Mode == ReadMode.Any ? third.Client.SendAsync(command) : Task.FromResult(Line.Lost);
+        await using var next = Follow(line, mirror.Current);
+        Assert.Equal("Stale p/a=3 p/b=2 p/kept=1 p/new=1", await NextAsync(next));
+        await WriteAsync(third, "later=1 a=4");
+        Assert.Equal("Stale p/a=4 p/b=2 p/kept=1 p/new=1", await NextAsync(next));
+
+        line.Intercept = command => third.Client.SendAsync(command);
+        Assert.Equal("Reset p/a=4 p/later=1", await NextAsync(next));
+    }
+
+    [Fact]
+    public async Task ARenewalIsNoChangeAfterANewLoad()
+    {
+        await using var replica = await StartAsync("wpaxos", "a=1");
+        await WriteAsync(replica, Held(fence: 1));
+        var last = await replica.Client.MirrorAsync(Prefix).FirstAsync();
+        await WriteAsync(replica, Held(fence: 1) with { Write = 2 });
+        await using var mirror = Follow(replica.Client, last);
+        while (!(await NextAsync(mirror)).StartsWith("Ready", StringComparison.Ordinal))
+        {
+            Assert.Empty(mirror.Current.Changes);
+        }
+
+        Assert.Equal(last.Entries[Record].ModRevision, mirror.Current.Entries[Record].ModRevision);
+    }
+
+    [Fact]
+    public async Task AnEmptyMirrorFollowsAClusterThatWasReplaced()
+    {
+        await using var replica = await StartAsync("wpaxos", "a=1 a=2 a=3 a");
+        await using var replaced = await StartAsync("wpaxos", "a=new");
+        var line = new Line(replica.Client);
+        await using var mirror = new MirrorListener(line, Prefix);
+        await mirror.UntilAsync("Ready");
+        line.Intercept = command => replaced.Client.SendAsync(command);
+        await mirror.UntilAsync("Ready p/a=new");
+    }
+
     [Fact]
     public async Task ARefusalEndsTheMirror()
     {
@@ -210,6 +295,27 @@ public sealed class MirrorTests
             }
         });
         Assert.Equal(FailureKind.PermissionDenied, fault.FailureKind);
+    }
+
+    private static LockRecord Held(long fence) =>
+        new(fence, IsHeld: true, Holder: fence, Write: 1, TimeSpan.FromHours(1), WrittenAt: 0, Version: 1, default);
+
+    private static IAsyncEnumerator<MirrorSnapshot> Follow(IPaxiClient client, MirrorSnapshot last) =>
+        new RangeMirror(StoreClient.Of(client), KeyRange.Prefix(Prefix)).FollowAsync(last, CancellationToken.None)
+            .GetAsyncEnumerator();
+
+    private static async Task<string> NextAsync(IAsyncEnumerator<MirrorSnapshot> mirror)
+    {
+        Assert.True(await mirror.MoveNextAsync().AsTask().WaitAsync(Eventually.WaitTimeout));
+        return MirrorListener.Show(mirror.Current);
+    }
+
+    private static async Task WriteAsync(InMemoryReplica replica, params LockRecord[] records)
+    {
+        foreach (var record in records)
+        {
+            await replica.Client.SetAsync(Record, record.ToBytes());
+        }
     }
 
     private static async Task<InMemoryReplica> StartAsync(string protocol, string writes)

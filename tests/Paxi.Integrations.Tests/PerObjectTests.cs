@@ -14,6 +14,52 @@ public sealed class PerObjectTests
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
     private static readonly byte[] Value = [1];
+    private static readonly LockRecord HeldRecord = new(7, IsHeld: true, 1, Write: 1, Hour, 0, Version: 1, default);
+
+    [Fact]
+    public async Task ScansOfKeysAndTheStartOfAWatchReadNoValuesButThoseOfLocks()
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
+        for (var key = 0; key < 100; key++)
+        {
+            var record = key % 2 == 0 ? HeldRecord : HeldRecord.Released();
+            await replica.Client.PutAsync(new Put($"doc/{key}", "text"));
+            await replica.Client.SetAsync($"doc/{key}/.lock/state", record.ToBytes());
+        }
+
+        var (line, range) = (new Line(replica.Client), KeyRange.Prefix("doc/"));
+        IPaxiClient client = line;
+        Assert.Equal(150, (await client.ScanPageAsync(new Scan(range) { CountOnly = true })).Count);
+        var page = await client.ScanPageAsync(new Scan(range) { KeysOnly = true, Descending = true, Limit = 3 });
+        Assert.Equal(["doc/99", "doc/98/.lock/state", "doc/98"], page.Entries.Select(static entry => entry.Key));
+
+        await using var batches = client.WatchBatchesAsync(range, new WatchOptions()).GetAsyncEnumerator();
+        await batches.MoveNextAsync();
+        Assert.All(
+            line.Replies.Select(static reply => reply.Store).OfType<KeyPage>().SelectMany(static one => one.Keys),
+            static key => Assert.Equal(0, key.Entry?.Value.Length ?? 0));
+
+        // The watch knows each lock, so neither a renewal nor the delete of a released record is a change.
+        for (var key = 0; key < 100; key += 2)
+        {
+            await replica.Client.SetAsync($"doc/{key}/.lock/state", (HeldRecord with { Write = 2 }).ToBytes());
+            await replica.Client.DeleteAsync($"doc/{key + 1}/.lock/state");
+        }
+
+        await replica.Client.DeleteAsync("doc/0");
+        await batches.MoveNextAsync().AsTask().WaitAsync(Eventually.WaitTimeout);
+        Assert.Equal("doc/0", Assert.Single(batches.Current.Changes).Key);
+    }
+
+    [Fact]
+    public async Task ARangeDeleteCountsAnOrdinaryKeyThatLooksLikeAReleasedLock()
+    {
+        await using var replica =
+            await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"), settings: "store.revisions = off");
+        await replica.Client.SetAsync("doc/copy", HeldRecord.Released().ToBytes());
+        await replica.Client.SetAsync("doc/.lock/state", HeldRecord.Released().ToBytes());
+        Assert.Equal(1, (await replica.Client.DeleteRangeAsync(KeyRange.Prefix("doc/"))).Deleted);
+    }
 
     [Fact]
     public async Task AReplicaOfTheLastReleaseRefusesAWatchWithPreviousValues()

@@ -229,7 +229,10 @@ public partial interface IPaxiClient
     /// Reports the current leader, and then each new leader or value, with null whenever nobody leads. A state that
     /// came and went between two reads may be skipped.
     /// </summary>
-    /// <remarks>A leader that has died is reported as gone when its time to live has passed.</remarks>
+    /// <remarks>
+    /// A leader that has died is reported as gone after its time to live has passed. Without a total order, that can be
+    /// later, as when the replica that owns its key has failed too.
+    /// </remarks>
     IAsyncEnumerable<StoreEntry?> ObserveElectionAsync(string name, CancellationToken cancellationToken = default) =>
         ClientLocks.ObserveAsync(StoreClient.Of(this), name, cancellationToken);
 }

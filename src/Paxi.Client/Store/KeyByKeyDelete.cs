@@ -30,7 +30,7 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
 
     /// <summary>Keeps the deletes from timing out in the queue of a slow cluster.</summary>
     private readonly CongestionWindow _congestion = new(timeout: TimeSpan.Zero);
-    private readonly Queue<(Task<Reply> Reply, long SentAt, int InFlight)> _inFlight = new();
+    private readonly Queue<(string Key, Task<Reply> Reply, long SentAt, int InFlight)> _inFlight = new();
     private long _deleted;
     private Reply? _stop;
 
@@ -57,7 +57,8 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
             // The other deletes need the record of the lock, so it goes last.
             if (_stop is null && GuardKey is { } record && range.Contains(record.Start.Span))
             {
-                Record(await store.SendCommandAsync(Guarded(record), cancellationToken).ConfigureAwait(false));
+                var reply = await store.SendCommandAsync(Guarded(record), cancellationToken).ConfigureAwait(false);
+                Record(record.ToString(), reply);
             }
 
             return new RangeDeletion(_deleted, _stop);
@@ -114,7 +115,8 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
                     return;
                 }
 
-                _inFlight.Enqueue((store.SendCommandAsync(command, cancellationToken), store.Now, _inFlight.Count + 1));
+                var sent = store.SendCommandAsync(command, cancellationToken);
+                _inFlight.Enqueue((entry.Key, sent, store.Now, _inFlight.Count + 1));
             }
         }
     }
@@ -167,13 +169,13 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
     {
         while (_inFlight.TryPeek(out var oldest) && (_inFlight.Count > remaining || oldest.Reply.IsCompleted))
         {
-            Record(await _inFlight.Dequeue().Reply.ConfigureAwait(false));
+            Record(oldest.Key, await _inFlight.Dequeue().Reply.ConfigureAwait(false));
             var now = store.Now;
             _congestion.OnAnswered(Weight, oldest.InFlight * Weight, now - oldest.SentAt, now);
         }
     }
 
-    private void Record(Reply reply)
+    private void Record(string key, Reply reply)
     {
         if (reply.Outcome == Outcome.Failed)
         {
@@ -194,7 +196,7 @@ internal sealed class KeyByKeyDelete(StoreClient store, KeyRange range)
             {
                 DeleteResult result => CountOf(result),
                 ConditionalResult { Results: [DeleteResult result] } => CountOf(result),
-                _ => reply.Value is { } value && !LockEntries.IsReleased(value.Span) ? 1 : 0,
+                _ => reply.Value is { } value && !LockEntries.IsReleased(key, value.Span) ? 1 : 0,
             };
         }
     }

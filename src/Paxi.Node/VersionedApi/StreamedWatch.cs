@@ -99,7 +99,7 @@ internal sealed class StreamedWatch(
         }
 
         events.Memory?.Hold(state.Changes);
-        foreach (var change in state.Changes)
+        foreach (var change in state.Changes.Where(static change => change.Entry is not null))
         {
             await events.WriteAsync(change, NoPosition);
         }

@@ -105,6 +105,31 @@ public sealed class KeyWatchTests
         }
     }
 
+    [Theory]
+    [InlineData(10, "old")]
+    [InlineData(40, null)]
+    public void A_feed_stops_keeping_previous_values_that_nobody_reads(int seconds, string? previous)
+    {
+        using var store = new StoreCluster("wpaxos", s_twoZones);
+        var watcher = new KeyListener(store, KeyRange.All);
+        var client = store.Cluster.AddClient([s_serving]);
+        store.Client.Execute(Set("k", "old"));
+        store.Advance(1);
+        var position = WatchCursor.After(Read(default));
+        store.Advance(seconds);
+        store.Client.Execute(Set("k", "new"));
+        store.Advance(1);
+
+        Assert.Equal(previous, Assert.Single(Read(position).Changes).Previous?.Text);
+        Assert.Equal(["k 2 old", "k 3 new"], watcher.Heard);
+
+        ChangesResult Read(WatchCursor from)
+        {
+            var read = WatchHold.Of(from.Read([KeyRange.All], wantsPrevious: true), WatchHold.AtOnce);
+            return (ChangesResult)client.Execute(read with { Mode = ReadMode.Any }).Store!;
+        }
+    }
+
     [Fact]
     public void A_watch_that_polls_refuses_previous_values()
     {

@@ -35,6 +35,9 @@ internal sealed class HeldWatches(
     /// </summary>
     private const int IdleTicksWithKeyLogs = 1200;
 
+    /// <summary>The feed stops keeping previous values after this many ticks without a read that wants them.</summary>
+    private const int PreviousTicks = 300;
+
     private static readonly TimeSpan s_tick = WatchHold.MaxDuration / 5;
 
     private readonly StoreMonitor _store = context.StoreMonitor!;
@@ -49,6 +52,9 @@ internal sealed class HeldWatches(
     private OpenFeed? _feed;
     private long _ticks;
     private long _lastReadTick;
+
+    /// <summary>The tick of the last read that asked for previous values.</summary>
+    private long _lastPreviousTick;
 
     /// <summary>The fields that it adds to the status of the gateway.</summary>
     public IEnumerable<KeyValuePair<string, string>> Status
@@ -104,6 +110,7 @@ internal sealed class HeldWatches(
         foreach (var read in reads)
         {
             _store.Feed.KeepsPrevious |= read.Read.WantsPrevious;
+            _lastPreviousTick = read.Read.WantsPrevious ? _ticks : _lastPreviousTick;
             HoldOrAnswer(feed, read);
         }
 
@@ -326,6 +333,8 @@ internal sealed class HeldWatches(
             return;
         }
 
+        // Previous values take room in the feed from the changes of every watch.
+        _store.Feed.KeepsPrevious &= _ticks - _lastPreviousTick <= PreviousTicks;
         if (_ticks % TicksPerPeerRound == 0)
         {
             feed.Peers.Ask(_store.Revision);

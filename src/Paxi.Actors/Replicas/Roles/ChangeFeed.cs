@@ -51,9 +51,7 @@ internal sealed class ChangeFeed
 
     public bool IsOpen => _gateway is not null;
 
-    /// <summary>
-    /// Whether a watch has asked for previous values since the feed was opened. Until then, no write copies one.
-    /// </summary>
+    /// <summary>Whether a watch has lately asked for previous values. Otherwise no write copies one.</summary>
     public bool KeepsPrevious { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     public FeedProgress Progress

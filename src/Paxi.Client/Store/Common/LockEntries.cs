@@ -10,25 +10,27 @@ internal static class LockEntries
 {
     public static bool IsRecordKey(string key) => key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal);
 
-    public static bool IsReleased(ReadOnlySpan<byte> value) =>
-        LockRecord.ParseHeader(value, out _) is { IsHeld: false };
+    public static bool IsReleased(string key, ReadOnlySpan<byte> value) =>
+        IsRecordKey(key) && LockRecord.ParseHeader(value, out _) is { IsHeld: false };
 
     /// <summary>False for an absent key and a released lock. The entry of a record must have its value.</summary>
     public static bool IsShown([NotNullWhen(true)] StoreEntry? entry) =>
-        entry is not null && !(IsRecordKey(entry.Key) && IsReleased(entry.Value.Span));
+        entry is not null && !IsReleased(entry.Key, entry.Value.Span);
 
-    /// <summary>Whether the page has an entry that <see cref="IsShown"/> needs the value of.</summary>
-    public static bool HasRecord(KeyPage page) => page.Keys.Any(IsRecord);
+    /// <summary>Whether the key is listed with an entry that <see cref="IsShown"/> needs the value of.</summary>
+    public static bool IsRecord(PageKey key) => key.Entry is { Version: > 0 } && IsRecordKey(key.Key);
 
-    /// <summary>
-    /// Ends a page without values before its first record, so that the caller can read the rest with values.
-    /// </summary>
-    /// <param name="page">It must have a record.</param>
-    public static KeyPage BeforeFirstRecord(KeyPage page, ScanKeys scan) => page with
-    {
-        Keys = [.. page.Keys.TakeWhile(static key => !IsRecord(key))],
-        Rest = scan.RangeFrom(KeyEncoding.GetBytes(page.Keys.First(IsRecord).Key)),
-    };
+    /// <summary>Returns null unless the entry is the record of a held lock.</summary>
+    public static LockHolder? HolderOf(StoreEntry? entry) =>
+        entry is not null && IsRecordKey(entry.Key)
+        && LockRecord.ParseHeader(entry.Value.Span, out _) is { IsHeld: true } record
+            ? new LockHolder(record.Fence, record.Holder, record.Version)
+            : null;
 
-    private static bool IsRecord(PageKey key) => key.Entry is { Version: > 0 } && IsRecordKey(key.Key);
+    /// <summary>Whether both are records of a held lock that differ at most by renewals.</summary>
+    public static bool HaveSameHolder(StoreEntry? left, StoreEntry? right) =>
+        HolderOf(left) is { } holder && holder == HolderOf(right);
 }
+
+/// <summary>The fields of a held lock's record that a renewal leaves unchanged.</summary>
+internal readonly record struct LockHolder(long Fence, long Id, long Version);

@@ -141,9 +141,6 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         while (true)
         {
             var page = await ListAsync(command, cancellation).ConfigureAwait(false);
-            var isAmongLocks = !scan.IncludesReleasedLocks && LockEntries.HasRecord(page);
-            var isCut = isAmongLocks && command.KeysOnly;
-            page = isCut ? LockEntries.BeforeFirstRecord(page, command) : page;
             await foreach (var entry in EntriesAsync(scan, page, cancellation).ConfigureAwait(false))
             {
                 if (entries.Count == limit || bytes >= StoreLimits.PageBytes)
@@ -161,18 +158,13 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
             }
 
             var wanted = limit == ScanKeys.MaxKeys ? 1 : limit;
-            if (!isCut && (entries.Count >= wanted || bytes >= ScanKeys.PageBytes / 2))
+            if (entries.Count >= wanted || bytes >= ScanKeys.PageBytes / 2)
             {
                 return new ScanResult(entries, ScanResult.Uncounted, HasMore: true);
             }
 
             // Some protocols list deleted keys too. A small limit would skip them only a few at a time.
-            command = command with
-            {
-                Range = rest,
-                Limit = Math.Min(4 * command.Limit, ScanKeys.MaxKeys),
-                KeysOnly = scan.KeysOnly && !isAmongLocks,
-            };
+            command = command with { Range = rest, Limit = Math.Min(4 * command.Limit, ScanKeys.MaxKeys) };
         }
     }
 
@@ -182,26 +174,47 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         return reply.Store as KeyPage ?? throw StoreClientBase.ExceptionFor(command, reply, cancellationToken);
     }
 
-    /// <summary>Yields the entries that the scan shows. Keys listed without one are read, several at a time.</summary>
+    /// <summary>Yields the entries that the scan shows. Those that the page lacks are read concurrently.</summary>
     private async IAsyncEnumerable<StoreEntry> EntriesAsync(
         Scan scan, KeyPage page, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var unread = new Queue<string>(page.Keys.Where(static key => key.Entry is null).Select(static key => key.Key));
+        var unread = new Queue<PageKey>(page.Keys.Where(IsUnread));
         var read = new Queue<StoreEntry?>();
-        foreach (var (_, listed) in page.Keys)
+        foreach (var key in page.Keys)
         {
-            if (listed is null && read.Count == 0)
+            if (IsUnread(key) && read.Count == 0)
             {
                 var reads = Enumerable.Range(0, Math.Min(MaxConcurrentReads, unread.Count))
-                    .Select(_ => ReadKeyAsync(scan, unread.Dequeue(), page.HasKeyRevisions, cancellation));
+                    .Select(_ => CompleteAsync(scan, unread.Dequeue(), page.HasKeyRevisions, cancellation));
                 read = new Queue<StoreEntry?>(await Task.WhenAll(reads).ConfigureAwait(false));
             }
 
-            if ((listed ?? read.Dequeue()) is { } entry && (scan.IncludesReleasedLocks || LockEntries.IsShown(entry)))
+            var entry = IsUnread(key) ? read.Dequeue() : key.Entry;
+            if (entry is not null && (scan.IncludesReleasedLocks || LockEntries.IsShown(entry)))
             {
                 yield return scan.KeysOnly && !entry.Value.IsEmpty ? entry with { Value = default } : entry;
             }
         }
+
+        bool IsUnread(PageKey key) => key.Entry is null
+            || (scan is { KeysOnly: true, IncludesReleasedLocks: false } && LockEntries.IsRecord(key));
+    }
+
+    /// <summary>A local copy of the listed revision suffices. Reading it moves no key away from its owner.</summary>
+    private async Task<StoreEntry?> CompleteAsync(
+        Scan scan, PageKey key, bool hasRevisions, CancellationToken cancellation)
+    {
+        if (hasRevisions && key.Entry is { ModRevision: > 0 } listed && scan.Mode != ReadMode.Any)
+        {
+            var local = await ReadKeyAsync(scan with { Mode = ReadMode.Any }, key.Key, hasRevisions, cancellation)
+                .ConfigureAwait(false);
+            if (local?.ModRevision == listed.ModRevision)
+            {
+                return local;
+            }
+        }
+
+        return await ReadKeyAsync(scan, key.Key, hasRevisions, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Reads one key. Only a transaction returns a revision, but a get also works without revisions.</summary>

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Paxi.Actors.Store;
 
 /// <summary>How the entries of a <see cref="MirrorSnapshot"/> relate to the store.</summary>
@@ -36,4 +38,49 @@ public sealed class MirrorSnapshot(
 
     /// <summary>With a total order, the revision of the store at which it had these entries.</summary>
     internal long Revision { get; init; } = StoreResult.NoRevision;
+
+    internal MirrorHistory History { get; private init; } = MirrorHistory.None;
+
+    /// <summary>Creates the snapshot that follows the last one, or the first snapshot if that is null.</summary>
+    internal static MirrorSnapshot After(
+        MirrorSnapshot? last, MirrorState state, IReadOnlyDictionary<string, StoreEntry> entries,
+        IReadOnlyList<KeyChange> changes, long revision = StoreResult.NoRevision) => new(state, entries, changes)
+        {
+            Revision = revision,
+            History = revision == StoreResult.NoRevision
+                ? (last?.History ?? MirrorHistory.None).After(state, changes)
+                : MirrorHistory.None,
+        };
+
+    /// <summary>Returns a stale snapshot, with those states from one replica that have higher revisions.</summary>
+    internal MirrorSnapshot WithNewer(IEnumerable<KeyChange> states)
+    {
+        var merged = entries.ToImmutableSortedDictionary(StringComparer.Ordinal).ToBuilder();
+        var applied = new List<KeyChange>();
+        foreach (var found in states)
+        {
+            merged.TryGetValue(found.Key, out var previous);
+            var known = previous?.ModRevision ?? History.Deleted.GetValueOrDefault(found.Key, long.MinValue);
+
+            // Revisions up to 1 are those of states from before revisions were enabled, which have no order.
+            var isNewer = known == long.MinValue || found.Revision > Math.Max(known, 1);
+            if (!isNewer || (found.Entry ?? previous) is null || LockEntries.HaveSameHolder(previous, found.Entry))
+            {
+                continue;
+            }
+
+            if (found.Entry is { } entry)
+            {
+                merged[found.Key] = entry;
+            }
+            else
+            {
+                merged.Remove(found.Key);
+            }
+
+            applied.Add(found with { Previous = previous });
+        }
+
+        return After(this, MirrorState.Stale, merged.ToImmutable(), applied);
+    }
 }

@@ -44,7 +44,7 @@ internal sealed class MirrorWatch : IAsyncDisposable
         _batches = batches.GetAsyncEnumerator(_ended.Token);
         foreach (var entry in resumed?.Entries.Values ?? [])
         {
-            Add(entry);
+            _entries[entry.Key] = Copy(entry);
         }
     }
 
@@ -52,6 +52,9 @@ internal sealed class MirrorWatch : IAsyncDisposable
 
     /// <summary>Whether the watch has caught up with the store, and is being served.</summary>
     public bool IsCurrent => !_isStale && _check.HasPassed;
+
+    /// <summary>Whether the watch has caught up with the store since its start or its last gap.</summary>
+    public bool IsChecked => _check.HasPassed;
 
     /// <summary>Whether the check is expected to pass soon.</summary>
     public bool AwaitsCheck => !_check.HasPassed && !_check.IsFailing;
@@ -94,7 +97,7 @@ internal sealed class MirrorWatch : IAsyncDisposable
         return await _check.AdvanceAsync(_entries, _isStale).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the changes since the last call.</summary>
+    /// <summary>Returns the changes since the last call, including the deletes of keys that it did not have.</summary>
     public List<KeyChange> TakeChanges()
     {
         var changes = _changes;
@@ -102,8 +105,20 @@ internal sealed class MirrorWatch : IAsyncDisposable
         return changes;
     }
 
-    public MirrorSnapshot Snapshot(MirrorState state, IReadOnlyList<KeyChange> changes) =>
-        new(state, Entries, changes) { Revision = _revision };
+    /// <summary>Takes over the earlier records of locks whose holders are the same.</summary>
+    public void IgnoreRenewalsOf(IEnumerable<StoreEntry> earlier)
+    {
+        foreach (var record in earlier)
+        {
+            if (_entries.TryGetValue(record.Key, out var loaded) && LockEntries.HaveSameHolder(record, loaded))
+            {
+                _entries[record.Key] = record;
+            }
+        }
+    }
+
+    public MirrorSnapshot Snapshot(MirrorSnapshot? last, MirrorState state, IReadOnlyList<KeyChange> changes) =>
+        MirrorSnapshot.After(last, state, Entries, changes, _revision);
 
     public async ValueTask DisposeAsync()
     {
@@ -116,30 +131,38 @@ internal sealed class MirrorWatch : IAsyncDisposable
         _ended.Dispose();
     }
 
+    /// <summary>Copies the value, which would otherwise keep its whole page in memory.</summary>
+    private static StoreEntry Copy(StoreEntry entry) => entry with { Value = entry.Value.ToArray() };
+
     private Task AddStateAsync(WatchBatch page)
     {
         if (page.HasGap)
         {
             _entries.Clear();
+            _changes.Clear();
         }
 
         foreach (var state in page.Changes)
         {
-            Add(MissingRevisions.Mark(state.Entry!));
+            if (state.Entry is { } entry)
+            {
+                _entries[entry.Key] = Copy(MissingRevisions.Mark(entry));
+            }
+            else
+            {
+                Apply(state);
+            }
         }
 
         return Task.CompletedTask;
     }
-
-    /// <summary>Copies the value, which would otherwise keep the whole page of its scan in memory.</summary>
-    private void Add(StoreEntry scanned) => _entries[scanned.Key] = scanned with { Value = scanned.Value.ToArray() };
 
     private void Take(WatchBatch batch)
     {
         var isPerKey = batch.Revision == StoreResult.NoRevision;
         if (isPerKey && (!_hasStarted || batch.HasGap))
         {
-            _check.Begin(Entries);
+            _check.Begin(Entries, isGap: _hasStarted);
         }
 
         _hasStarted = true;
@@ -164,15 +187,16 @@ internal sealed class MirrorWatch : IAsyncDisposable
         }
 
         _entries.TryGetValue(change.Key, out var previous);
-        if (change.Entry is { } entry)
+        var entry = change.Entry is null ? null : Copy(change.Entry);
+        if (entry is null)
+        {
+            _entries.Remove(change.Key);
+        }
+        else
         {
             _entries[change.Key] = entry;
         }
-        else if (!_entries.Remove(change.Key))
-        {
-            return;
-        }
 
-        _changes.Add(change with { Previous = previous });
+        _changes.Add(change with { Entry = entry, Previous = previous });
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 
 namespace Paxi.Actors.Store;
@@ -13,6 +14,11 @@ namespace Paxi.Actors.Store;
 /// <param name="onFault">Is told of a reset of the store, and when complete scans begin to fail.</param>
 internal sealed class RangeMirror(StoreClient store, KeyRange range, Action<Exception>? onFault = null)
 {
+    /// <summary>How long the first snapshot waits for the check after the keys are loaded.</summary>
+    private static readonly TimeSpan MaxFirstWait = TimeSpan.FromSeconds(10);
+
+    private long? _firstDueAt;
+
     public static IAsyncEnumerable<MirrorSnapshot> OfPrefix(
         StoreClient store, string prefix, CancellationToken cancellation)
     {
@@ -40,7 +46,7 @@ internal sealed class RangeMirror(StoreClient store, KeyRange range, Action<Exce
 
             if (last is { State: not MirrorState.Stale })
             {
-                yield return last = new MirrorSnapshot(MirrorState.Stale, last.Entries, []);
+                yield return last = MirrorSnapshot.After(last, MirrorState.Stale, last.Entries, []);
             }
 
             resumed = null;
@@ -51,27 +57,39 @@ internal sealed class RangeMirror(StoreClient store, KeyRange range, Action<Exce
 
     /// <summary>Ends when the watch cannot continue.</summary>
     /// <param name="isLoading">Whether the watch begins with entries of its own instead of the last ones.</param>
-    private static async IAsyncEnumerable<MirrorSnapshot> SnapshotsAsync(
+    private async IAsyncEnumerable<MirrorSnapshot> SnapshotsAsync(
         MirrorWatch watch, MirrorSnapshot? last, bool isLoading)
     {
-        var mayBeUnchanged = last is not null;
-        while (await watch.AdvanceAsync().ConfigureAwait(false))
+        for (var isFirst = true; await watch.AdvanceAsync().ConfigureAwait(false); isFirst = false)
         {
             var changes = watch.TakeChanges();
-            if (isLoading)
+            if (isLoading && last is null && watch.AwaitsCheck
+                && store.Now < (_firstDueAt ??= store.Now + MaxFirstWait.Ticks))
             {
-                // A replica that lags would move keys back, so different entries wait for the result of the check.
-                if (watch.AwaitsCheck && (!mayBeUnchanged || Differences(last, watch.Entries).Any()))
+                continue;
+            }
+
+            // The replica may lag, so its entries replace the last ones only after the check.
+            if (isLoading && last is not null && !watch.IsChecked)
+            {
+                var merged = last.WithNewer(isFirst ? changes.Concat(LoadedStates(last, watch.Entries)) : changes);
+                if (merged.Changes.Count > 0 || last.State != MirrorState.Stale)
                 {
-                    mayBeUnchanged = false;
-                    continue;
+                    yield return last = merged;
                 }
 
+                continue;
+            }
+
+            changes.RemoveAll(static change => change is { Entry: null, Previous: null });
+            if (isLoading)
+            {
                 isLoading = false;
+                watch.IgnoreRenewalsOf(last?.Entries.Values ?? []);
                 changes = [.. Differences(last, watch.Entries)];
                 if (last is not null && changes.Count > 0)
                 {
-                    yield return last = watch.Snapshot(MirrorState.Reset, changes);
+                    yield return last = watch.Snapshot(last, MirrorState.Reset, changes);
                     changes = [];
                 }
             }
@@ -79,13 +97,19 @@ internal sealed class RangeMirror(StoreClient store, KeyRange range, Action<Exce
             var state = watch.IsCurrent ? MirrorState.Ready : MirrorState.Stale;
             if (changes.Count > 0 || state != last?.State)
             {
-                yield return last = watch.Snapshot(state, changes);
+                yield return last = watch.Snapshot(last, state, changes);
             }
         }
     }
 
+    /// <summary>A key that confirmed entries lack may have been deleted, so it waits for the check.</summary>
+    private static IEnumerable<KeyChange> LoadedStates(
+        MirrorSnapshot last, ImmutableSortedDictionary<string, StoreEntry> loaded) =>
+        loaded.Values.Where(entry => !last.History.WasReady || last.Entries.ContainsKey(entry.Key))
+            .Select(static entry => new KeyChange(entry.Key, entry.ModRevision, entry, null));
+
     private static IEnumerable<KeyChange> Differences(
-        MirrorSnapshot? last, IReadOnlyDictionary<string, StoreEntry> entries)
+        MirrorSnapshot? last, ImmutableSortedDictionary<string, StoreEntry> entries)
     {
         foreach (var previous in last?.Entries.Values ?? [])
         {

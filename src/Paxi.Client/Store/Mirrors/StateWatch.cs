@@ -14,6 +14,7 @@ internal static class StateWatch
     /// </summary>
     /// <param name="onState">
     /// Gets the keys page by page. A batch with a gap comes first, and again whenever the earlier pages are void.
+    /// Without a total order, the pages include the deleted keys that the replica remembers.
     /// </param>
     public static async IAsyncEnumerable<WatchBatch> LoadAsync(
         StoreClient store, KeyRange range, WatchOptions options, Func<WatchBatch, Task> onState,

@@ -34,7 +34,7 @@ internal sealed class KeyCursor
     private readonly WatchedKeys _keys;
     private readonly WatchedLocks _locks = new();
 
-    /// <summary>Keys that the last scan gave no state for, so that each is read by itself.</summary>
+    /// <summary>Keys that the last scan gave no state for, and records without their values. Each is read.</summary>
     private readonly Queue<string> _keysToCheck = new();
     private Phase _phase;
     private ReplicaId? _replica;
@@ -45,9 +45,6 @@ internal sealed class KeyCursor
 
     /// <summary>Whether the first scan has met a key without a revision, which only its value identifies.</summary>
     private bool _needsValues;
-
-    /// <summary>Whether the last page had the record of a lock, so that the next one is read with values.</summary>
-    private bool _isAmongLocks;
     private int _readsBetweenConfirms;
     private int _readsUntilConfirm;
 
@@ -102,8 +99,8 @@ internal sealed class KeyCursor
     public WatchCursor Position { get; private set; }
 
     /// <summary>
-    /// If set, collects the keys from which the watch starts. A batch with a gap comes first, and discards the earlier
-    /// batches whenever the first scan begins again.
+    /// If set, collects the keys from which the watch starts, including deleted ones. A batch with a gap comes first,
+    /// and discards the earlier batches whenever the first scan begins again.
     /// </summary>
     public Queue<WatchBatch>? InitialState
     {
@@ -127,9 +124,16 @@ internal sealed class KeyCursor
     /// <summary>The approximate memory that the names of its keys take.</summary>
     public long NameBytes => _keys.Bytes + _locks.Bytes;
 
+    /// <summary>The next commands while it <see cref="IsReadingKeys"/>. The caller may send several at once.</summary>
+    public IEnumerable<StoreCommand> KeyReads =>
+        IsReadingKeys ? _keysToCheck.Select(key => WithMode(new Scan(KeyRange.Of(key)))) : [];
+
+    /// <summary>Whether it reads the keys that its first scan, which has no values, has left in doubt.</summary>
+    public bool IsReadingKeys => _phase == Phase.Checking && ScansKeysOnly;
+
     private bool Polls => _keys.IsPolled;
 
-    private bool ScansKeysOnly => !_reportsChanges && !Polls && !_needsValues && !_isAmongLocks;
+    private bool ScansKeysOnly => !_reportsChanges && !Polls && !_needsValues;
 
     /// <summary>Frees the names. The cursor cannot be used afterwards.</summary>
     public void Abandon() => ForgetKeys();
@@ -177,9 +181,7 @@ internal sealed class KeyCursor
                 Position.Read([_range], WantsPrevious),
                 HasStarted && !HasUncertainKeys ? channel : WatchHold.AtOnce),
         };
-
-        // A replica that is cut off would answer local scans forever.
-        return command with { Mode = Polls ? ReadMode.Log : ReadMode.Any, FollowsWatches = !Polls };
+        return WithMode(command);
     }
 
     /// <summary>
@@ -265,6 +267,10 @@ internal sealed class KeyCursor
             ? change with { Previous = null, HasGap = true }
             : change;
 
+    /// <summary>A replica that is cut off would answer the local scans of a watch that polls forever.</summary>
+    private StoreCommand WithMode(StoreCommand command) =>
+        command with { Mode = Polls ? ReadMode.Log : ReadMode.Any, FollowsWatches = !Polls };
+
     /// <returns>Null if the listener is to get none of the changes.</returns>
     private WatchBatch? NewChanges(IEnumerable<KeyChange> changes, bool areCurrent)
     {
@@ -324,21 +330,15 @@ internal sealed class KeyCursor
             return null;
         }
 
-        _isAmongLocks = LockEntries.HasRecord(page);
-        if (lacksValues && _isAmongLocks)
-        {
-            page = LockEntries.BeforeFirstRecord(page, new ScanKeys(_unscanned));
-        }
-
         // With a feed, old deletes are forgotten, so the deleted keys that are not known would be reported again.
         var batch = Report(StatesOf(page)
             .Where(state => state.Entry is not null || Polls || !_reportsChanges || _keys.Contains(state.Key)));
-        foreach (var (key, entry) in page.Keys)
+        foreach (var listed in page.Keys)
         {
-            _keys.MarkListed(key);
-            if (entry is null)
+            _keys.MarkListed(listed.Key);
+            if (listed.Entry is null || (lacksValues && LockEntries.IsRecord(listed)))
             {
-                _keysToCheck.Enqueue(key);
+                _keysToCheck.Enqueue(listed.Key);
             }
         }
 
@@ -427,8 +427,9 @@ internal sealed class KeyCursor
             _locks.StartAt(state);
         }
 
-        InitialState?.Enqueue(
-            new WatchBatch([.. states.Where(static state => LockEntries.IsShown(state.Entry))], 0));
+        InitialState?.Enqueue(new WatchBatch(
+            [.. states.Select(static state => LockEntries.IsShown(state.Entry) ? state : state with { Entry = null })],
+            0));
         return null;
     }
 }

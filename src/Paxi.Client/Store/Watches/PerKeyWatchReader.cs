@@ -9,6 +9,9 @@ namespace Paxi.Actors.Store;
 internal sealed class PerKeyWatchReader(
     StoreClientBase store, KeyRange range, WatchOptions options, WatchBounds bounds) : WatchReader(store, range, bounds)
 {
+    /// <summary>Each read may return a value of 1 MiB.</summary>
+    private const int MaxConcurrentReads = 32;
+
     private readonly KeyCursor _keyCursor = new(
         range, options.FromRevision, options.NameBudget is null ? null : NameBudget.DeletedBytes)
     {
@@ -45,6 +48,7 @@ internal sealed class PerKeyWatchReader(
                 throw failure;
             }
 
+            await ReadKeysAsync(cancellation).ConfigureAwait(false);
             while (_keyCursor.InitialState?.TryDequeue(out var state) == true)
             {
                 await options.OnInitialState!(state).ConfigureAwait(false);
@@ -117,6 +121,42 @@ internal sealed class PerKeyWatchReader(
         else if (reply.Store is KeyPage && options.OnPageListed is { } onListed)
         {
             await onListed().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Reads several keys at once. A failed read is left to <see cref="ReadAsync"/>.</summary>
+    private async Task ReadKeysAsync(CancellationToken cancellation)
+    {
+        if (_failures > 0 || BlockingCall.IsActive)
+        {
+            return;
+        }
+
+        StoreCommand[] reads = [.. _keyCursor.KeyReads.Take(MaxConcurrentReads)];
+        if (reads.Length < 2)
+        {
+            return;
+        }
+
+        Reply[] replies;
+        await Store.Runtime.EnterAsync(Bounds.Reads, cancellation).ConfigureAwait(false);
+        try
+        {
+            replies = await Task.WhenAll(reads.Select(read => Store.SendAsync(
+                read with { HasPriority = true, IsPinned = _isPinned }, cancellation))).ConfigureAwait(false);
+        }
+        finally
+        {
+            Bounds.Reads.Release();
+        }
+
+        foreach (var reply in replies.TakeWhile(reply => reply.Outcome == Outcome.Done && _keyCursor.IsReadingKeys))
+        {
+            Advance(_keyCursor.Take(reply));
+            if (Buffer.Failure is { } failure)
+            {
+                throw failure;
+            }
         }
     }
 

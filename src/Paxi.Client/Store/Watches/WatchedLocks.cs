@@ -10,7 +10,7 @@ internal sealed class WatchedLocks
     private const int BytesPerEntry = 128;
 
     /// <summary>The keys that the listener takes to be present. The holder is null if it is not known.</summary>
-    private readonly Dictionary<string, Holder?> _shown = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, LockHolder?> _shown = new(StringComparer.Ordinal);
 
     /// <summary>The approximate memory that it takes.</summary>
     public long Bytes { get; private set; }
@@ -49,10 +49,6 @@ internal sealed class WatchedLocks
 
     private static int SizeOf(string key) => BytesPerEntry + (2 * key.Length);
 
-    private static Holder? HolderOf(StoreEntry entry) => LockRecord.ParseHeader(entry.Value.Span, out _) is { } record
-        ? new Holder(record.Fence, record.Holder, record.Version)
-        : null;
-
     /// <returns>Null if the change is no event.</returns>
     private KeyChange? Take(KeyChange change)
     {
@@ -63,13 +59,13 @@ internal sealed class WatchedLocks
             return Hide(change.Key) || change.HasGap ? change with { Entry = null, Previous = previous } : null;
         }
 
-        var holder = HolderOf(change.Entry);
+        var holder = LockEntries.HolderOf(change.Entry);
         var isRenewal = holder is not null && holder == _shown.GetValueOrDefault(change.Key);
         Show(change.Key, holder);
         return isRenewal ? null : change with { Previous = previous };
     }
 
-    private void Show(string key, Holder? holder)
+    private void Show(string key, LockHolder? holder)
     {
         Bytes += _shown.ContainsKey(key) ? 0 : SizeOf(key);
         _shown[key] = holder;
@@ -82,7 +78,4 @@ internal sealed class WatchedLocks
         Bytes -= wasShown ? SizeOf(key) : 0;
         return wasShown;
     }
-
-    /// <summary>The fields of a record that a renewal leaves unchanged.</summary>
-    private readonly record struct Holder(long Fence, long Id, long Version);
 }
