@@ -14,6 +14,10 @@ public sealed class SettingsTests
 {
     private const string Token = "0123456789abcdef0123456789abcdef";
 
+    /// <summary>The defaults that were changed on purpose. Each has an upgrade step in the changelog.</summary>
+    private static readonly string[] ChangedDefaults =
+        ["paxi.epochs.changes = local is now paxi.epochs.changes = auto"];
+
     /// <summary>What the defaults do not show. Extend this list before a release is recorded.</summary>
     private static readonly string[] Choices =
     [
@@ -65,7 +69,7 @@ public sealed class SettingsTests
             var key = line[..(line.IndexOf('=', StringComparison.Ordinal) + 1)];
             return present.Find(one => one.StartsWith(key, StringComparison.Ordinal)) is { } now
                 ? $"{line} is now {now}" : $"{line} is gone";
-        }));
+        }).Except(ChangedDefaults));
     }
 
     [Fact]

@@ -70,7 +70,8 @@ internal sealed class GatewayActor : UntypedActor, IWithTimers
         _requests = requests is null
             ? null
             : new RemoteRequests(
-                requests, context.Settings.GetTimeSpan("client.timeout"), Context.System.Clock(), ScheduleExpiry);
+                context.Self, requests, context.Settings.GetTimeSpan("client.timeout"), Context.System.Clock(),
+                ScheduleExpiry);
         _telemetry = new ServedCommands(context.Self, _requests);
         _replies = new ReplyRouter(context, transport, _telemetry, Context, OnOwnReply)
         {

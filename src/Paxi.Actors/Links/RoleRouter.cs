@@ -13,8 +13,9 @@ namespace Paxi.Actors.Links;
 /// of their own epoch, so that they never count a vote that was cast under other quorums. The gateway and the epochs
 /// actor get the messages of all epochs.
 /// </summary>
+/// <param name="dropped">Counts the commands that reach no gateway; null in a simulation.</param>
 internal sealed class RoleRouter(
-    LocalReplica local, LinkCounters counters, ITransport transport, IRequestObserver? observer, ILoggingAdapter log)
+    LocalReplica local, LinkCounters counters, ITransport transport, RemoteRequests? dropped, ILoggingAdapter log)
 {
     private const long MaxHeldBytes = 16 << 20;
     private const long MaxEarlyBytes = 4 << 20;
@@ -62,7 +63,7 @@ internal sealed class RoleRouter(
         if (local.Objection is not null)
         {
             counters.Missed++;
-            RecordDropped(message, sender, Outcome.Unknown);
+            RecordDropped(message, sender, isRefused: false);
         }
         else if (local.Roles is not null)
         {
@@ -73,12 +74,12 @@ internal sealed class RoleRouter(
             // The wait may be long. A refusal lets the client try another replica at once, or report a missing quorum.
             var refusal = new ClientRefusal(requests.Session, requests.Request, RefusalReason.NoLeader, null);
             transport.Reply(sender, refusal);
-            RecordDropped(message, sender, Outcome.Failed);
+            RecordDropped(message, sender, isRefused: true);
         }
         else if (!local.IsPaused || !_heldForGateway.TryAdd(new HeldMessage(message, sender, 0, 0)))
         {
             counters.Missed++;
-            RecordDropped(message, sender, Outcome.Unknown);
+            RecordDropped(message, sender, isRefused: false);
         }
     }
 
@@ -86,6 +87,7 @@ internal sealed class RoleRouter(
     public void OnRolesAttached()
     {
         _routes.Clear();
+        dropped?.Clear();
         while (_heldForGateway.Count > 0)
         {
             var held = _heldForGateway.Take();
@@ -121,11 +123,11 @@ internal sealed class RoleRouter(
         }
     }
 
-    private void RecordDropped(IWireMessage message, IActorRef? sender, Outcome outcome)
+    private void RecordDropped(IWireMessage message, IActorRef? sender, bool isRefused)
     {
-        if (observer is not null && message is ClientRequests requests && sender is not null)
+        if (message is ClientRequests requests && sender is not null)
         {
-            RemoteRequests.RecordDropped(observer, requests, sender, outcome);
+            dropped?.Drop(requests, sender, isRefused);
         }
     }
 

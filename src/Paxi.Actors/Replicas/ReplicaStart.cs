@@ -245,7 +245,7 @@ public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
         var random = new SeededRandom(start.Seed);
         var props = LinksActor.Props(
             start.Self, start.Agreed, start.Quorums.Members, start.Transport, start.Registry, random.Fork(LinksName),
-            start.Requests);
+            start.Requests, start.Settings.GetTimeSpan("client.timeout"));
         var links = actorOf(props.WithDispatcher(Dispatchers.Roles), LinksName);
         if (start.LinkDelay is { } delay)
         {

@@ -12,21 +12,28 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Telemetry;
 
 /// <summary>
-/// Times the commands that clients send to one gateway, from their first arrival until their result. A refusal does not
-/// end a command, because its client retries it. A command without a result is counted when the timeout has passed.
+/// Times the commands that clients send to one gateway, or that reach none, from their first arrival until their
+/// result. A refusal does not end a command, because its client retries it. A command without a result is counted when
+/// the timeout has passed, unless its client has probably gone on to another replica (<see cref="HasMoved"/>).
 /// Commands that wait when an epoch ends are not counted, because their clients send them to the next gateway.
 /// </summary>
 /// <remarks>It affects no decision. It allocates only when more commands wait than ever before.</remarks>
 /// <param name="scheduleExpiry">Causes one later call of <see cref="Expire"/>.</param>
 internal sealed class RemoteRequests(
-    IRequestObserver observer, TimeSpan timeout, ITimeProvider clock, Action scheduleExpiry)
+    ReplicaId self, IRequestObserver observer, TimeSpan timeout, ITimeProvider clock, Action scheduleExpiry)
 {
     /// <summary>While this many commands wait, further ones are not counted.</summary>
     public const int MaxCommands = 1 << 16;
 
     public static readonly TimeSpan ExpiryInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>For this time after a hint, commands may arrive that the client sent before it got the hint.</summary>
+    private static readonly TimeSpan s_hintDelay = TimeSpan.FromSeconds(1);
+
     private readonly Dictionary<(ulong Session, long Sequence), Waiting> _waiting = [];
+
+    /// <summary>When each session was last told that another replica leads.</summary>
+    private readonly Dictionary<ulong, TimeSpan> _hints = [];
     private bool _isExpiryScheduled;
 
     private enum Operation : byte
@@ -41,9 +48,30 @@ internal sealed class RemoteRequests(
         Opening,
     }
 
-    /// <summary>Counts a request that reaches no gateway. Its block may be malformed.</summary>
-    public static void RecordDropped(
-        IRequestObserver observer, ClientRequests requests, IActorRef client, Outcome outcome)
+    /// <summary>What the attempts of a command show about where its client waits for the result.</summary>
+    private enum Presence : byte
+    {
+        /// <summary>
+        /// An opening or a dropped command has arrived once. The client tries the replicas in turn, and comes back only
+        /// if no other one serves it.
+        /// </summary>
+        Tries,
+
+        /// <summary>The client waits here, unless it gets a hint to another replica.</summary>
+        Waits,
+
+        /// <summary>The client has repeated the command here despite a hint.</summary>
+        Stays,
+    }
+
+    /// <summary>Starts timing a well-formed block that comes directly from its client, and has no long polls.</summary>
+    /// <param name="isStore">False for the commands of a custom state machine.</param>
+    public void Begin(Batch block, ReadMode mode, bool isStore, IActorRef client) =>
+        Add(block, mode, isStore, client, isDropped: false);
+
+    /// <summary>Starts timing a request that reaches no gateway. Its block may be malformed.</summary>
+    /// <param name="isRefused">Whether the client is told that this attempt had no effect.</param>
+    public void Drop(ClientRequests requests, IActorRef client, bool isRefused)
     {
         // These include the long polls of watches, and the pings with which a client finds out whether a replica is up.
         if (requests.Mode == ReadMode.Any)
@@ -51,43 +79,20 @@ internal sealed class RemoteRequests(
             return;
         }
 
-        if (!observer.IsEnabled || IsOfServer(client) || !BatchReader.TryValidate(requests.Block, out _))
+        if (!observer.IsEnabled || !BatchReader.TryValidate(requests.Block, out _))
         {
             return;
         }
 
-        var reader = new BatchReader(requests.Block);
-        reader.NextBlock();
-        while (reader.NextCommand())
+        Add(requests.Block, requests.Mode, requests.Machine == MachineKind.Store, client, isDropped: true);
+        if (isRefused)
         {
-            var operation = OperationOf(reader.Body, requests.Mode, requests.Machine == MachineKind.Store);
-            observer.Record(operation == Operation.Read, outcome, TimeSpan.Zero);
+            Refuse(requests.Block);
         }
     }
 
-    /// <summary>Starts timing a well-formed block that comes directly from its client, and has no long polls.</summary>
-    /// <param name="isStore">False for the commands of a custom state machine.</param>
-    public void Begin(Batch block, ReadMode mode, bool isStore, IActorRef client)
-    {
-        if (!observer.IsEnabled || IsOfServer(client))
-        {
-            return;
-        }
-
-        var now = clock.MonotonicClock;
-        var reader = new BatchReader(block);
-        reader.NextBlock();
-        while (reader.NextCommand() && _waiting.Count < MaxCommands)
-        {
-            ref var command = ref CollectionsMarshal.GetValueRefOrAddDefault(
-                _waiting, (reader.Session, reader.Sequence), out var isRetry);
-            command = isRetry
-                ? command with { OpenAttempts = command.OpenAttempts + 1 }
-                : new Waiting(now, OperationOf(reader.Body, mode, isStore), OpenAttempts: 1);
-        }
-
-        ScheduleExpiry();
-    }
+    /// <summary>Leaves the waiting commands uncounted, because a gateway gets their next attempts.</summary>
+    public void Clear() => _waiting.Clear();
 
     /// <summary>Notes that one attempt of each command in a well-formed batch had no effect.</summary>
     public void Refuse(Batch batch)
@@ -109,12 +114,22 @@ internal sealed class RemoteRequests(
     /// <summary>Counts the commands that have a result in this reply.</summary>
     public void Answer(IClientReply reply)
     {
-        if (_waiting.Count == 0 || reply is not ClientReplies replies)
+        if (_waiting.Count == 0)
         {
             return;
         }
 
         var now = clock.MonotonicClock;
+        if (NamesOtherLeader(reply) && _hints.Count < MaxCommands)
+        {
+            _hints[reply.Session] = now;
+        }
+
+        if (reply is not ClientReplies replies)
+        {
+            return;
+        }
+
         try
         {
             for (var reader = new ResultReader(replies); reader.Next();)
@@ -144,10 +159,23 @@ internal sealed class RemoteRequests(
         var now = clock.MonotonicClock;
         foreach (var (key, command) in _waiting)
         {
-            if (now - command.Since >= timeout)
+            if (now - command.Since < timeout)
             {
-                _waiting.Remove(key);
+                continue;
+            }
+
+            _waiting.Remove(key);
+            if (!HasMoved(key.Session, command))
+            {
                 Record(command, command.OpenAttempts > 0 ? Outcome.Unknown : Outcome.Failed, now);
+            }
+        }
+
+        foreach (var (session, hintedAt) in _hints)
+        {
+            if (now - hintedAt >= timeout + s_hintDelay)
+            {
+                _hints.Remove(session);
             }
         }
 
@@ -186,23 +214,80 @@ internal sealed class RemoteRequests(
     {
         CommandStatus.Done => command.Operation == Operation.Opening ? null : Outcome.Done,
         CommandStatus.SessionExpired or CommandStatus.AlreadyAnswered => null,
-        CommandStatus.Invalid or CommandStatus.Refused when ReportsMissingFeature(body) => null,
+        CommandStatus.Invalid or CommandStatus.Refused when IsHandledByClient(body) => null,
         CommandStatus.Invalid => Outcome.Failed,
         CommandStatus.Refused when command.OpenAttempts <= 1 => Outcome.Failed,
         _ => Outcome.Unknown,
     };
 
-    /// <summary>A client learns from these refusals to enable revisions, or to use per-object commands.</summary>
-    private static bool ReportsMissingFeature(ReadOnlySpan<byte> reason) =>
-        StoreRefusals.Read(Encoding.UTF8.GetString(reason), out _)
-            is { Fault: StoreFault.NotBegun or StoreFault.NoOrder };
+    private static bool IsHandledByClient(ReadOnlySpan<byte> reason) =>
+        StoreRefusals.Read(Encoding.UTF8.GetString(reason), out var line)?.Fault switch
+        {
+            // The client learns from these to enable revisions, or to use per-object commands.
+            StoreFault.NotBegun or StoreFault.NoOrder => true,
+
+            // The client repeats the first put of a lease with the revision that the refusal reports.
+            StoreFault.NoSuchLease => line == FirstPutGuard.KeyMayHaveChanged,
+            _ => false,
+        };
+
+    private void Add(Batch block, ReadMode mode, bool isStore, IActorRef client, bool isDropped)
+    {
+        if (!observer.IsEnabled || IsOfServer(client))
+        {
+            return;
+        }
+
+        var now = clock.MonotonicClock;
+        var reader = new BatchReader(block);
+        reader.NextBlock();
+        while (reader.NextCommand() && _waiting.Count < MaxCommands)
+        {
+            ref var command = ref CollectionsMarshal.GetValueRefOrAddDefault(
+                _waiting, (reader.Session, reader.Sequence), out var isRetry);
+            if (isRetry)
+            {
+                var presence = command.Presence == Presence.Stays || _hints.ContainsKey(reader.Session)
+                    ? Presence.Stays
+                    : Presence.Waits;
+                command = command with { OpenAttempts = command.OpenAttempts + 1, Presence = presence };
+            }
+            else
+            {
+                var operation = OperationOf(reader.Body, mode, isStore);
+                var presence = isDropped || operation == Operation.Opening ? Presence.Tries : Presence.Waits;
+                command = new Waiting(now, operation, presence, OpenAttempts: 1);
+            }
+        }
+
+        ScheduleExpiry();
+    }
+
+    /// <summary>A notice has no results, and names no leader.</summary>
+    private bool NamesOtherLeader(IClientReply reply) => reply switch
+    {
+        ClientReplies { Count: > 0 } replies => replies.Leader != self,
+        ClientRefusal { Leader: { } leader } => leader != self,
+        _ => false,
+    };
+
+    /// <summary>
+    /// Whether another replica may have given the client its result. After a client has followed a hint, the leader
+    /// answers it directly, even for the commands that this replica has forwarded.
+    /// </summary>
+    private bool HasMoved(ulong session, Waiting command) => command.Presence switch
+    {
+        Presence.Tries => true,
+        Presence.Waits => _hints.TryGetValue(session, out var hintedAt) && command.Since <= hintedAt + s_hintDelay,
+        _ => false,
+    };
 
     private void Record(Waiting command, Outcome outcome, TimeSpan now) =>
         observer.Record(command.Operation == Operation.Read, outcome, now - command.Since);
 
     private void ScheduleExpiry()
     {
-        if (!_isExpiryScheduled && _waiting.Count > 0)
+        if (!_isExpiryScheduled && _waiting.Count + _hints.Count > 0)
         {
             _isExpiryScheduled = true;
             scheduleExpiry();
@@ -215,5 +300,5 @@ internal sealed class RemoteRequests(
     }
 
     /// <param name="OpenAttempts">The attempts that were not refused, and so may take effect.</param>
-    private readonly record struct Waiting(TimeSpan Since, Operation Operation, int OpenAttempts);
+    private readonly record struct Waiting(TimeSpan Since, Operation Operation, Presence Presence, int OpenAttempts);
 }

@@ -32,6 +32,9 @@ namespace Paxi.Actors.Store;
 /// <param name="Floor">The highest <see cref="CreationFloors.Revision"/> at which the key may have no record.</param>
 internal readonly record struct FirstPutGuard(long Revision, long Floor)
 {
+    /// <summary>The line of the refusal by a guard. It differs from that for a lease which has ended.</summary>
+    public const string KeyMayHaveChanged = "the key may have changed since the lease was last held";
+
     /// <summary>It encodes no time to live, so no key has it.</summary>
     private const long NoLease = 1;
 
@@ -77,8 +80,7 @@ internal readonly record struct FirstPutGuard(long Revision, long Floor)
     {
         if (revision > 0 ? revision > Revision : floor > Floor)
         {
-            throw StoreRefusals.Of(
-                StoreFault.NoSuchLease, "the key may have changed since the lease was last held", floor, revision);
+            throw StoreRefusals.Of(StoreFault.NoSuchLease, KeyMayHaveChanged, floor, revision);
         }
     }
 }

@@ -16,6 +16,12 @@ internal sealed class ClusterTolerance(ClusterStatus status, QuorumCheck quorum,
     /// <summary>One for each placement rule; empty unless some rule has a quorum.</summary>
     public FaultTolerance[] Rules => field ??= quorum.FindTolerance();
 
+    /// <summary>The rules that have a quorum.</summary>
+    public FaultTolerance[] Served => Array.FindAll(Rules, rule => !quorum.Prefixes.Contains(rule.Prefix));
+
+    /// <summary>Whether one group of connected voters is a quorum for every rule.</summary>
+    public bool HasQuorum => quorum.HasQuorum == true;
+
     public IrreplaceableZones? Irreplaceable => KnownProtocols.Named(status.Algorithm) is { } protocol
         ? IrreplaceableZones.Find(protocol, Voters, Rules)
         : null;
@@ -26,8 +32,7 @@ internal sealed class ClusterTolerance(ClusterStatus status, QuorumCheck quorum,
     {
         var isComplete = quorum is { HasQuorum: true, Missing: [], CutLinks: [] };
         var title = isComplete ? "Fault tolerance" : "Remaining fault tolerance";
-        var served = Rules.Where(rule => !quorum.Prefixes.Contains(rule.Prefix));
-        foreach (var alike in served.GroupBy(static rule => rule.Description))
+        foreach (var alike in Served.GroupBy(static rule => rule.Description))
         {
             var advice = alike.Contains(Rules[^1]) && CanRaiseZoneFaults()
                 ? " To survive a zone's failure, put grid.fz = 1 in a file, and run `paxi placement apply FILE`."

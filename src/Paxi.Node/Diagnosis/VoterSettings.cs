@@ -19,6 +19,9 @@ internal sealed record SettingValues(string Key, IReadOnlyList<(string Value, Re
 /// <summary>The shared settings with which the voters run, which need not be those of any file.</summary>
 internal sealed class VoterSettings(IReadOnlyList<ClusterInfo> reports)
 {
+    /// <summary>The defaults of the previous release that this one has changed.</summary>
+    private static readonly Dictionary<string, string> s_previousDefaults = new() { ["epochs.changes"] = "local" };
+
     /// <summary>The settings of the voter with the newest epoch; null if this release cannot use them.</summary>
     public PaxiSettings? Newest { get; } = Parse(reports.MaxBy(static report => report.Epoch?.Number));
 
@@ -38,7 +41,9 @@ internal sealed class VoterSettings(IReadOnlyList<ClusterInfo> reports)
         return new([.. answers.Select(static answer => answer.Value).OfType<ClusterInfo>()]);
     }
 
-    public SettingValues[] FindDifferences() => [.. Keys.Select(ValuesOf).Where(static one => one.Values.Count > 1)];
+    /// <param name="ofOtherReleases">The voters whose defaults may differ from those of this program.</param>
+    public SettingValues[] FindDifferences(ReplicaId[] ofOtherReleases) =>
+        [.. Keys.Select(key => ValuesOf(key, ofOtherReleases)).Where(static one => one.Values.Count > 1)];
 
     private static PaxiSettings? Parse(ClusterInfo? report)
     {
@@ -69,13 +74,22 @@ internal sealed class VoterSettings(IReadOnlyList<ClusterInfo> reports)
         };
     }
 
-    private SettingValues ValuesOf(string key)
+    private SettingValues ValuesOf(string key, ReplicaId[] ofOtherReleases)
     {
         var standard = Defaults().GetString(key) ?? "the default";
-        var groups = reports.Select(report => (report.From, Text: report.Settings.GetValueOrDefault(key, standard)))
+
+        // A voter omits a value that equals its default, even if its file sets it. So the files of two releases may be
+        // equal if both voters omit the key, or if the newer one reports the previous default.
+        var isOmittedByOwnRelease =
+            reports.Any(report => !ofOtherReleases.Contains(report.From) && !report.Settings.ContainsKey(key));
+        var otherStandard = isOmittedByOwnRelease ? standard : s_previousDefaults.GetValueOrDefault(key, standard);
+        var groups = reports.Select(report => (report.From, Text: TextOf(report)))
             .GroupBy(one => Meaning(key, one.Text))
             .Select(static same => (same.First().Text, same.Select(static one => one.From).ToArray()));
         return new(key, [.. groups]);
+
+        string TextOf(ClusterInfo report) =>
+            report.Settings.GetValueOrDefault(key, ofOtherReleases.Contains(report.From) ? otherStandard : standard);
     }
 
     private Config Defaults() =>

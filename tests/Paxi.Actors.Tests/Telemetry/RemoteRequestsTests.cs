@@ -1,6 +1,8 @@
+using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
@@ -12,6 +14,8 @@ public sealed class RemoteRequestsTests
 {
     private const ulong Session = 7;
 
+    private static readonly ReplicaId s_self = new(1, 1);
+    private static readonly ReplicaId s_leader = new(1, 2);
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(10);
     private static readonly Set s_write = new("key", new byte[1]);
 
@@ -21,7 +25,7 @@ public sealed class RemoteRequestsTests
     private readonly RemoteRequests _requests;
     private int _scheduled;
 
-    public RemoteRequestsTests() => _requests = new(_observer, s_timeout, _clock, () => _scheduled++);
+    public RemoteRequestsTests() => _requests = new(s_self, _observer, s_timeout, _clock, () => _scheduled++);
 
     [Fact]
     public void A_retried_command_counts_once_from_its_first_arrival()
@@ -75,17 +79,110 @@ public sealed class RemoteRequestsTests
     }
 
     [Fact]
-    public void The_opening_of_a_session_counts_only_if_it_does_not_succeed()
+    public void A_refused_first_put_is_no_failure_but_an_ended_lease_is()
     {
-        var opening = BatchWriter.Block(Session, 1, [(1, default)]);
-        Begin(opening);
-        _requests.Answer(Results(1, CommandStatus.Done));
-        Begin(opening);
+        var guarded = Assert.Throws<InvalidCommandException>(static () => new FirstPutGuard(0, 0).Check(5, 0));
+        var ended = StoreRefusals.Of(StoreFault.NoSuchLease, "lease 1 has ended", oldest: 1, revision: 5);
 
-        _clock.MonotonicClock = s_timeout;
-        _requests.Expire();
+        Begin(Block(s_write));
+        _requests.Answer(Results(1, CommandStatus.Invalid, Encoding.UTF8.GetBytes(guarded.Message)));
+        Assert.Empty(_observer.Recorded);
 
-        Assert.Equal([(false, Outcome.Unknown, 10)], _observer.Recorded);
+        Begin(Block(s_write));
+        _requests.Answer(Results(1, CommandStatus.Invalid, Encoding.UTF8.GetBytes(ended.Message)));
+        Assert.Equal([(false, Outcome.Failed, 0)], _observer.Recorded);
+    }
+
+    [Theory]
+    [InlineData(1, false, 0)]
+    [InlineData(2, true, 0)]
+    [InlineData(2, false, 1)]
+    public void An_opening_counts_only_if_it_is_repeated_without_success(int attempts, bool succeeds, int expected)
+    {
+        Enumerable.Range(0, attempts).ToList().ForEach(_ => Begin(BatchWriter.Block(Session, 1, [(1, default)])));
+        if (succeeds)
+        {
+            _requests.Answer(Results(1, CommandStatus.Done));
+        }
+
+        ExpireAt(s_timeout);
+
+        Assert.Equal(Enumerable.Repeat((false, Outcome.Unknown, 10), expected), _observer.Recorded);
+    }
+
+    [Fact]
+    public void Commands_that_the_leader_answers_directly_after_a_hint_do_not_count()
+    {
+        Begin(Block(s_write, s_write));
+        Begin(Block(s_write, s_write));
+        _requests.Answer(Results(1, CommandStatus.Done) with { Leader = s_leader });
+
+        // The client has sent this one before it got the hint.
+        _clock.MonotonicClock = TimeSpan.FromMilliseconds(100);
+        Begin(Write(3));
+        ExpireAt(s_timeout);
+        ExpireAt(2 * s_timeout);
+
+        Assert.Equal([(false, Outcome.Done, 0)], _observer.Recorded);
+    }
+
+    [Fact]
+    public void A_command_that_is_refused_with_a_hint_does_not_count()
+    {
+        Begin(Write(1));
+        _requests.Refuse(Write(1));
+        _requests.Answer(new ClientRefusal(Session, 1, RefusalReason.Overloaded, s_leader));
+
+        ExpireAt(s_timeout);
+
+        Assert.Empty(_observer.Recorded);
+    }
+
+    [Fact]
+    public void The_commands_of_a_client_that_stays_despite_a_hint_count()
+    {
+        var hint = Results(1, CommandStatus.Done) with { Leader = s_leader };
+        Begin(Block(s_write, s_write));
+        _requests.Answer(hint);
+        Begin(Write(2));
+        _requests.Answer(hint);
+        _clock.MonotonicClock = TimeSpan.FromSeconds(2);
+        Begin(Write(3));
+
+        ExpireAt(TimeSpan.FromSeconds(12));
+
+        Assert.Equal(2, _observer.Recorded.Count(static one => one.Outcome == Outcome.Unknown));
+    }
+
+    [Fact]
+    public void A_hint_is_forgotten_and_then_needs_no_timer()
+    {
+        Begin(Write(1));
+        _requests.Answer(Results(1, CommandStatus.Done) with { Leader = s_leader });
+
+        ExpireAt(s_timeout);
+        ExpireAt(2 * s_timeout);
+
+        Assert.Equal(2, _scheduled);
+    }
+
+    [Theory]
+    [InlineData(1, false, null)]
+    [InlineData(1, true, null)]
+    [InlineData(5, false, Outcome.Unknown)]
+    [InlineData(5, true, Outcome.Failed)]
+    public void A_dropped_command_counts_once_if_its_client_comes_back(int attempts, bool isRefused, Outcome? expected)
+    {
+        for (var request = 1; request <= attempts; request++)
+        {
+            _requests.Drop(new(Session, request, ReadMode.Log, Write(1)), _client, isRefused);
+        }
+
+        Assert.Empty(_observer.Recorded);
+        ExpireAt(s_timeout);
+
+        Assert.Equal(expected, _observer.Recorded.Select(static one => (Outcome?)one.Outcome).SingleOrDefault());
+        Assert.All(_observer.Recorded, static one => Assert.Equal(10, one.Seconds));
     }
 
     [Theory]
@@ -99,8 +196,10 @@ public sealed class RemoteRequestsTests
     {
         var client = new Client(system, path);
 
-        RemoteRequests.RecordDropped(_observer, new(Session, 1, mode, Block(s_write)), client, Outcome.Unknown);
-        RemoteRequests.RecordDropped(_observer, new(Session, 2, mode, Batch.NoOp), client, Outcome.Unknown);
+        _requests.Drop(new(Session, 1, mode, Block(s_write)), client, isRefused: false);
+        _requests.Drop(new(Session, 2, mode, Block(s_write)), client, isRefused: false);
+        _requests.Drop(new(Session, 3, mode, Batch.NoOp), client, isRefused: true);
+        ExpireAt(s_timeout);
 
         Assert.Equal(expected, _observer.Recorded.Count);
     }
@@ -130,6 +229,8 @@ public sealed class RemoteRequestsTests
     private static Batch Block(params Command[] commands) => BatchWriter.Block(
         Session, 1, [.. commands.Select(static (command, index) => (index + 1L, Encode(command)))]);
 
+    private static Batch Write(long sequence) => BatchWriter.Block(Session, 1, [(sequence, Encode(s_write))]);
+
     private static ReadOnlyMemory<byte> Encode(Command command) => PendingCommand.Of(command, ActorRefs.Nobody).Body;
 
     private static ClientReplies Results(int count, CommandStatus status, byte[]? body = null)
@@ -142,10 +243,16 @@ public sealed class RemoteRequestsTests
             writer.Bytes(body.AsSpan());
         }
 
-        return new ClientReplies(Session, new(1, 1), 0, Ballot.Zero, 0, count, writer.WrittenMemory);
+        return new ClientReplies(Session, s_self, 0, Ballot.Zero, 0, count, writer.WrittenMemory);
     }
 
     private void Begin(Batch block) => _requests.Begin(block, ReadMode.Log, isStore: true, _client);
+
+    private void ExpireAt(TimeSpan time)
+    {
+        _clock.MonotonicClock = time;
+        _requests.Expire();
+    }
 
     private sealed class Observer : IRequestObserver
     {

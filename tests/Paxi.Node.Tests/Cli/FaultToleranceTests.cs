@@ -21,6 +21,7 @@ public sealed class FaultToleranceTests : CommandLineSpec
     private const string Fz2 = "algorithm = wpaxos, grid.fz = 2";
 
     private readonly Dictionary<string, string> _overrides = [];
+    private readonly Dictionary<string, string> _releases = [];
     private Placement? _placement;
     private string? _stopped;
 
@@ -92,9 +93,10 @@ public sealed class FaultToleranceTests : CommandLineSpec
 
         await ExpectInStatusAsync("Remaining fault tolerance for keys without a rule: any 1 voter, but");
         Assert.DoesNotContain("tolerance for keys under", (await RunAsync("status")).Out, StringComparison.Ordinal);
+        var json = (await RunAsync("status --json")).Json;
+        Assert.False(json.TryGetProperty("fault_tolerance", out _));
         Assert.Equal(
-            """[{"prefix":"ca/","zones":0,"voters":0},{"prefix":"","zones":0,"voters":1}]""",
-            (await RunAsync("status --json")).Json.GetProperty("fault_tolerance").GetRawText());
+            """[{"prefix":"","zones":0,"voters":1}]""", json.GetProperty("partial_fault_tolerance").GetRawText());
     }
 
     [Theory]
@@ -190,6 +192,28 @@ public sealed class FaultToleranceTests : CommandLineSpec
             "[\"admin\"]", (await RunAsync("status --json")).Json.GetProperty("different_settings").GetRawText());
     }
 
+    /// <summary>The previous release omits <c>epochs.changes = local</c>, which is its default.</summary>
+    [Theory]
+    [InlineData("", "", null)]
+    [InlineData("epochs.changes = local", "epochs.changes = local", null)]
+    [InlineData("epochs.changes = on", "epochs.changes = on", "local at 1.1 and on at 1.2, 1.3")]
+    [InlineData("epochs.changes = local", "", "auto at 1.1, 1.3 and local at 1.2")]
+    public async Task A_changed_default_is_no_difference_during_an_upgrade(
+        string second, string third, string? difference)
+    {
+        _releases["1.1"] = "0.0.1";
+        _releases["1.2"] = _releases["1.3"] = Releases.Own;
+        _overrides["1.2"] = second;
+        _overrides["1.3"] = third;
+        Run("", 1, 3);
+
+        var lines = (await RunAsync("status")).Out.Split('\n');
+
+        Assert.Equal(
+            difference is null ? null : $"Settings differ: epochs.changes is {difference}.",
+            lines.SingleOrDefault(static line => line.StartsWith("Settings differ", StringComparison.Ordinal)));
+    }
+
     [Theory]
     [InlineData("1.1 1.2 1.3 2.1", true, "no write succeeds")]
     [InlineData("1.1 2.1 3.1", true, null)]
@@ -257,7 +281,10 @@ public sealed class FaultToleranceTests : CommandLineSpec
         return path switch
         {
             "/status" => StatusEndpoint.Format(
-                new StatusReport(settings.Algorithm, StatusOf(id, settings.Ids), [], epoch)),
+                new StatusReport(settings.Algorithm, StatusOf(id, settings.Ids), [], epoch)
+                {
+                    Release = _releases.GetValueOrDefault($"{id}"),
+                }),
             ClusterInfoEndpoint.Path => book.Current.ToJson(),
             PlacementEndpoint.ReadPath => PlacementEndpoint.Format(epoch, settings.Section),
             _ => MembersLine.Format(epoch),

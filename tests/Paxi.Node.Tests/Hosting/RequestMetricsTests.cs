@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
 using Paxi.Actors.Telemetry;
 using Paxi.Node.Monitoring;
 using Paxi.Node.Tests.Embedded;
@@ -100,7 +101,8 @@ public sealed class RequestMetricsTests
     [InlineData("wpaxos")]
     public async Task Without_a_quorum_the_requests_of_a_new_client_are_not_done(string algorithm)
     {
-        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}, journal = memory, client.timeout = 1s");
+        await using var cluster = new TestCluster(
+            3, $"algorithm = {algorithm}, journal = memory, client {{ timeout = 2s, retry-interval = 100ms }}");
         await cluster.StartAsync(1, 2, 3);
         await UntilReadyAsync(cluster, [1, 2, 3]);
         await cluster.AbortAsync(2);
@@ -114,6 +116,37 @@ public sealed class RequestMetricsTests
         });
 
         Assert.Equal(0, await CountAsync(cluster, 1, Done));
+    }
+
+    [Fact]
+    public async Task A_replica_without_roles_counts_a_client_that_no_other_replica_serves()
+    {
+        await using var cluster = new TestCluster(
+            3, "journal = memory, client { timeout = 2s, retry-interval = 100ms }");
+        await cluster.StartAsync(1);
+        await using var client = PaxiClient.Connect(cluster.Settings);
+
+        await cluster.UntilAsync("a request is counted", async () =>
+        {
+            Assert.NotEqual(Outcome.Done, (await client.SendAsync(new Set("key", new byte[1]))).Outcome);
+            return await CountAsync(cluster, 1, Remote) > 0;
+        });
+
+        Assert.Equal(0, await CountAsync(cluster, 1, Done));
+    }
+
+    [Fact]
+    public async Task A_lease_that_starts_on_an_existing_key_is_no_failure()
+    {
+        await using var cluster = new TestCluster(1, $"algorithm = wpaxos, {NoRetries}");
+        await cluster.StartAsync(1);
+        await using var client = PaxiClient.Connect(cluster.Settings);
+        await client.PutAsync(new Put("key", new byte[1]));
+        await using var lease = await client.GrantLeaseAsync(TimeSpan.FromMinutes(5));
+
+        await client.PutAsync(new Put("key", new byte[1]) { Lease = lease.Id });
+
+        Assert.Equal(await CountAsync(cluster, 1, Remote), await CountAsync(cluster, 1, Remote, Done));
     }
 
     [Fact]

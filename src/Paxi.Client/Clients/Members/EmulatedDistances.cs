@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Links;
+using Paxi.Actors.Scheduling;
 
 namespace Paxi.Actors.Clients;
 
@@ -19,7 +20,7 @@ internal sealed class EmulatedDistances : IClientTransport
     public EmulatedDistances(IClientTransport inner, IActorContext client)
     {
         _client = client;
-        _requests = new DelayedClientTransport(inner, client.System.Scheduler, DelayTo);
+        _requests = new DelayedClientTransport(inner, PreciseScheduler.Of(client.System), DelayTo);
     }
 
     public void Use(ImmutableArray<Member> members)
@@ -45,11 +46,13 @@ internal sealed class EmulatedDistances : IClientTransport
 
     internal sealed class ReplyRelay(TimeSpan delay) : UntypedActor
     {
+        private readonly IScheduler _scheduler = PreciseScheduler.Of(Context.System);
+
         protected override void OnReceive(object message)
         {
             if (message is IClientReply)
             {
-                Context.System.Scheduler.ScheduleTellOnce(delay, Context.Parent, message, ActorRefs.NoSender);
+                _scheduler.ScheduleTellOnce(delay, Context.Parent, message, ActorRefs.NoSender);
             }
         }
     }

@@ -24,9 +24,10 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
 
     public void WriteJson(Utf8JsonWriter json)
     {
-        if (_tolerance?.Rules is [_, ..] rules)
+        if (_tolerance is { Served: [_, ..] rules })
         {
-            json.WritePropertyName("fault_tolerance");
+            // A script may conclude from the first field that every key has a quorum.
+            json.WritePropertyName(_tolerance.HasQuorum ? "fault_tolerance" : "partial_fault_tolerance");
             JsonSerializer.Serialize(json, rules.Select(
                 static rule => new { prefix = rule.Prefix, zones = rule.Zones.Count, voters = rule.Voters.Count }));
         }
@@ -44,12 +45,15 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
                 json, claims.Select(static claim => new { id = claim.Id.ToString(), address = claim.Node.ToString() }));
         }
 
-        if (settings.FindDifferences() is [_, ..] differences)
+        if (FindDifferences() is [_, ..] differences)
         {
             json.WritePropertyName("different_settings");
             JsonSerializer.Serialize(json, differences.Select(static setting => setting.Key));
         }
     }
+
+    private SettingValues[] FindDifferences() =>
+        settings.FindDifferences([.. status.VotersOfOtherReleases.Select(static voter => voter.Id)]);
 
     private IEnumerable<string> ToleranceLines() => _tolerance?.Lines() ?? [];
 
@@ -79,7 +83,7 @@ internal sealed class StatusRemarks(ClusterStatus status, VoterSettings settings
 
     private IEnumerable<string> SettingsLines()
     {
-        if (settings.FindDifferences() is [_, ..] differences)
+        if (FindDifferences() is [_, ..] differences)
         {
             yield return $"Settings differ: {string.Join("; ", differences.Select(static one => one.Description))}.";
         }
