@@ -270,11 +270,14 @@ public sealed class MirrorTests
     public async Task AnEmptyMirrorFollowsAClusterThatWasReplaced()
     {
         await using var replica = await StartAsync("wpaxos", "a=1 a=2 a=3 a");
-        await using var replaced = await StartAsync("wpaxos", "a=new");
+        await using var replaced = await StartAsync("wpaxos", "");
         var line = new Line(replica.Client);
         await using var mirror = new MirrorListener(line, Prefix);
         await mirror.UntilAsync("Ready");
         line.Intercept = command => replaced.Client.SendAsync(command);
+        await Eventually.TrueAsync(() => mirror.Snapshots.Any(static one => one.State == MirrorState.Stale));
+        await mirror.UntilAsync("Ready");
+        await WriteAsync(replaced, "a=new");
         await mirror.UntilAsync("Ready p/a=new");
     }
 
