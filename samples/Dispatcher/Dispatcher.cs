@@ -20,15 +20,17 @@ public sealed class Dispatcher(IPaxiClient paxi, TimeProvider time, string name)
             {
                 // The leadership is lost, or the service is stopping.
             }
-            catch (PaxiException fault) when (fault is PaxiUnknownOutcomeException || IsOutage(fault.FailureKind))
+            catch (PaxiException fault) when (IsTemporary(fault))
             {
-                // Another process may reach the store. Any other refusal would only repeat itself.
+                // The next leader tries again. Any other refusal would only repeat itself.
             }
         }
     }
 
-    private static bool IsOutage(FailureKind kind) =>
-        kind is FailureKind.NoQuorum or FailureKind.TimedOut or FailureKind.Unavailable or FailureKind.Overloaded;
+    private static bool IsTemporary(PaxiException fault) =>
+        fault is PaxiUnknownOutcomeException or StoreRefusedException { Fault: StoreFault.Compacted }
+        || fault.FailureKind is FailureKind.NoQuorum or FailureKind.TimedOut or FailureKind.Unavailable
+            or FailureKind.Overloaded;
 
     private async Task DispatchAsync(ILeadership leadership, CancellationToken ended)
     {

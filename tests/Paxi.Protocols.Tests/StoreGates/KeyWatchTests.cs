@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 using Xunit;

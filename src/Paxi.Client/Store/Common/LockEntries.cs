@@ -21,10 +21,10 @@ internal static class LockEntries
     public static bool IsRecord(PageKey key) => key.Entry is { Version: > 0 } && IsRecordKey(key.Key);
 
     /// <summary>Returns null unless the entry is the record of a held lock.</summary>
-    public static LockHolder? HolderOf(StoreEntry? entry) =>
+    public static RecordHolder? HolderOf(StoreEntry? entry) =>
         entry is not null && IsRecordKey(entry.Key)
         && LockRecord.ParseHeader(entry.Value.Span, out _) is { IsHeld: true } record
-            ? new LockHolder(record.Fence, record.Holder, record.Version)
+            ? new RecordHolder(record.Fence, record.Holder, record.Version)
             : null;
 
     /// <summary>Whether both are records of a held lock that differ at most by renewals.</summary>
@@ -33,4 +33,4 @@ internal static class LockEntries
 }
 
 /// <summary>The fields of a held lock's record that a renewal leaves unchanged.</summary>
-internal readonly record struct LockHolder(long Fence, long Id, long Version);
+internal readonly record struct RecordHolder(long Fence, long Id, long Version);

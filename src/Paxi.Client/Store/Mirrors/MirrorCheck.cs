@@ -219,7 +219,7 @@ internal sealed class MirrorCheck(
     }
 
     /// <param name="Holder">Null unless the key is the record of a held lock.</param>
-    private readonly record struct KeyState(string Key, long Revision, bool IsPresent, LockHolder? Holder)
+    private readonly record struct KeyState(string Key, long Revision, bool IsPresent, RecordHolder? Holder)
     {
         /// <summary>Whether an earlier entry, or its absence, already shows this state.</summary>
         public bool IsShownAs(StoreEntry? entry) =>

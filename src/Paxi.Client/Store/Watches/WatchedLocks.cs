@@ -10,7 +10,7 @@ internal sealed class WatchedLocks
     private const int BytesPerEntry = 128;
 
     /// <summary>The keys that the listener takes to be present. The holder is null if it is not known.</summary>
-    private readonly Dictionary<string, LockHolder?> _shown = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, RecordHolder?> _shown = new(StringComparer.Ordinal);
 
     /// <summary>The approximate memory that it takes.</summary>
     public long Bytes { get; private set; }
@@ -65,7 +65,7 @@ internal sealed class WatchedLocks
         return isRenewal ? null : change with { Previous = previous };
     }
 
-    private void Show(string key, LockHolder? holder)
+    private void Show(string key, RecordHolder? holder)
     {
         Bytes += _shown.ContainsKey(key) ? 0 : SizeOf(key);
         _shown[key] = holder;
