@@ -16,8 +16,10 @@ public sealed class PerObjectTests
     private static readonly byte[] Value = [1];
     private static readonly LockRecord HeldRecord = new(7, IsHeld: true, 1, Write: 1, Hour, 0, Version: 1, default);
 
-    [Fact]
-    public async Task ScansOfKeysAndTheStartOfAWatchReadNoValuesButThoseOfLocks()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ScansOfKeysAndTheStartOfAWatchReadNoValuesButThoseOfLocks(bool listsRecords)
     {
         await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
         for (var key = 0; key < 100; key++)
@@ -28,8 +30,10 @@ public sealed class PerObjectTests
         }
 
         var (line, range) = (new Line(replica.Client), KeyRange.Prefix("doc/"));
+        line.Intercept = command => command is ScanKeys && !listsRecords ? ListWithoutValuesAsync(command) : null;
         IPaxiClient client = line;
         Assert.Equal(150, (await client.ScanPageAsync(new Scan(range) { CountOnly = true })).Count);
+        Assert.Equal(listsRecords, line.Replies.Count < 10);
         var page = await client.ScanPageAsync(new Scan(range) { KeysOnly = true, Descending = true, Limit = 3 });
         Assert.Equal(["doc/99", "doc/98/.lock/state", "doc/98"], page.Entries.Select(static entry => entry.Key));
 
@@ -37,7 +41,7 @@ public sealed class PerObjectTests
         await batches.MoveNextAsync();
         Assert.All(
             line.Replies.Select(static reply => reply.Store).OfType<KeyPage>().SelectMany(static one => one.Keys),
-            static key => Assert.Equal(0, key.Entry?.Value.Length ?? 0));
+            static key => Assert.True(LockEntries.IsRecordKey(key.Key) || key.Entry is not { Value.IsEmpty: false }));
 
         // The watch knows each lock, so neither a renewal nor the delete of a released record is a change.
         for (var key = 0; key < 100; key += 2)
@@ -49,6 +53,18 @@ public sealed class PerObjectTests
         await replica.Client.DeleteAsync("doc/0");
         await batches.MoveNextAsync().AsTask().WaitAsync(Eventually.WaitTimeout);
         Assert.Equal("doc/0", Assert.Single(batches.Current.Changes).Key);
+
+        // A replica of the previous release answers so.
+        async Task<Reply> ListWithoutValuesAsync(Command command)
+        {
+            var reply = await replica.Client.SendAsync(command);
+            return reply.Store is KeyPage listed
+                ? reply with { Store = listed with { Keys = [.. listed.Keys.Select(WithoutValue)] } }
+                : reply;
+        }
+
+        static PageKey WithoutValue(PageKey key) =>
+            key.Entry is { } entry ? key with { Entry = entry with { Value = default } } : key;
     }
 
     [Fact]

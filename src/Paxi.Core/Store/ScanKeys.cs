@@ -18,7 +18,7 @@ internal sealed record ScanKeys(KeyRange Range) : StoreCommand
     /// <summary>The most keys of this page, from 1 to <see cref="MaxKeys"/>.</summary>
     public int Limit { get; init; } = MaxKeys;
 
-    /// <summary>Whether to return the entries without their values.</summary>
+    /// <summary>Whether to omit the values. Those of locks remain, because they show whether a lock is held.</summary>
     public bool KeysOnly { get; init; }
 
     /// <summary>For watches: a deleted key is listed with version 0 and the revision of its delete.</summary>

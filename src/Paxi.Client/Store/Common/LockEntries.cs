@@ -17,8 +17,9 @@ internal static class LockEntries
     public static bool IsShown([NotNullWhen(true)] StoreEntry? entry) =>
         entry is not null && !IsReleased(entry.Key, entry.Value.Span);
 
-    /// <summary>Whether the key is listed with an entry that <see cref="IsShown"/> needs the value of.</summary>
-    public static bool IsRecord(PageKey key) => key.Entry is { Version: > 0 } && IsRecordKey(key.Key);
+    /// <summary>Whether a record is listed without its value, as a replica of the previous release does.</summary>
+    public static bool LacksRecord(PageKey key) =>
+        key.Entry is { Version: > 0, Value.IsEmpty: true } && IsRecordKey(key.Key);
 
     /// <summary>Returns null unless the entry is the record of a held lock.</summary>
     public static RecordHolder? HolderOf(StoreEntry? entry) =>

@@ -197,7 +197,7 @@ internal sealed class RangeReader(StoreClientBase store, Func<Command, Cancellat
         }
 
         bool IsUnread(PageKey key) => key.Entry is null
-            || (scan is { KeysOnly: true, IncludesReleasedLocks: false } && LockEntries.IsRecord(key));
+            || (scan is { KeysOnly: true, IncludesReleasedLocks: false } && LockEntries.LacksRecord(key));
     }
 
     /// <summary>A local copy of the listed revision suffices. Reading it moves no key away from its owner.</summary>

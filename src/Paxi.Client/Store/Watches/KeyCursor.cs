@@ -336,7 +336,7 @@ internal sealed class KeyCursor
         foreach (var listed in page.Keys)
         {
             _keys.MarkListed(listed.Key);
-            if (listed.Entry is null || (lacksValues && LockEntries.IsRecord(listed)))
+            if (listed.Entry is null || (lacksValues && LockEntries.LacksRecord(listed)))
             {
                 _keysToCheck.Enqueue(listed.Key);
             }

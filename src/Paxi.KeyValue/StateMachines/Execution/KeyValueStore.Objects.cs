@@ -190,7 +190,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         if (_keys.Find(key.Span, out var versions) >= 0)
         {
             _keyRevisions.Of(key.Span, true).Write(writer);
-            writer.Bytes(scan.KeysOnly ? [] : versions.Newest);
+            writer.Bytes(scan.KeysOnly && !LockWrites.IsStateKey(key.Span) ? [] : versions.Newest);
         }
         else if (scan.WantsDeleted && RecordOf(key).Metadata is { Mod: > 0 } deleted)
         {
